@@ -1,6 +1,6 @@
 import type * as z from "zod";
 
-import { keccakHash, toHash, type Hash } from "../../src/crypto/hash.ts";
+import { toHash, type Hash } from "../../src/crypto/hash.ts";
 import * as Views from "../../src/api/views.ts";
 import * as Wire from "../../src/api/wire.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
@@ -16,6 +16,7 @@ import { leasesAbi } from "./contracts.ts";
 import { proveBlock, proveTransaction, seatsOf, type Proof, type Seat, type TransactionProof } from "./proof.ts";
 import { RECENT_BLOCKS } from "./recent.ts";
 import type { Session } from "./session.ts";
+import * as Transaction from "../../src/protocol/Transaction.ts";
 
 export type Status = z.output<typeof Views.status>;
 export type Summary = z.output<typeof Views.summary>;
@@ -134,7 +135,7 @@ export function explorer(session: Session) {
     transactionsIn: async (height: bigint, namespace: bigint): Promise<readonly Hash[]> => {
       const path = `/v1/blocks/${String(height)}/namespaces/${String(namespace)}`;
       const found = await verifier.ask({ request: { method: "GET", path }, schema: Wire.namespaceBlock });
-      return found.envelopes.slice(0, LISTED_MAX).map((envelope) => keccakHash(envelope));
+      return found.envelopes.slice(0, LISTED_MAX).map((envelope) => Transaction.hash({ envelope }));
     },
 
     /** The latest block that contains transactions from a rollup, if any. */

@@ -2,7 +2,7 @@ import { Transaction as EthereumTransaction } from "ethers";
 
 import type { Anchor } from "../../src/api/views.ts";
 import { toHex } from "../../src/codec/hex.ts";
-import { keccakHash, toHash, type Hash } from "../../src/crypto/hash.ts";
+import { toHash, type Hash } from "../../src/crypto/hash.ts";
 import * as Confirmation from "../../src/lightclient/confirmation.ts";
 import * as Proofs from "../../src/lightclient/proofs.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
@@ -100,7 +100,7 @@ export async function proveTransaction(
   return withAnchors(async (anchor) => {
     const given = await session.verifier.ask(Endpoints.confirmation(namespace, hash, anchor));
     const envelope = isTampered ? withOtherEnd(given.envelope) : given.envelope;
-    const found = keccakHash(envelope);
+    const found = Transaction.hash({ envelope });
     const { entry } = given.namespace;
     const proof = await prove(session, given, { claimed: hash, found }, [
       ["transaction", () => found === hash && Proofs.verifyTransaction(entry, envelope, given.transaction)],

@@ -15,15 +15,17 @@ import type { Transaction } from "../protocol/Transaction.ts";
  * promise rejects only if the node fails.
  */
 export interface NodeQueries {
-  /** Offers a transaction to the mempool. */
-  submit(transaction: Transaction): Promise<SubmitOutcome>;
-  /** The state of a transaction. `hash` is the keccak-256 of its envelope. */
+  /** Offers a transaction to the mempool. A caller that knows its `Transaction.hash` may pass it. */
+  submit(transaction: Transaction, hash?: Hash): Promise<SubmitOutcome>;
+  /** Looks up a transaction by its `Transaction.hash`. */
   transaction(namespace: NamespaceId, hash: Hash): Promise<TransactionPlace>;
   status(): Promise<NodeStatus>;
   health(): Promise<Health>;
   blockAt(height: Height): Promise<FinalizedBlock | undefined>;
   blockByHash(hash: Hash): Promise<FinalizedBlock | undefined>;
   payload(height: Height): Promise<Payload.Payload | undefined>;
+  /** The transaction hashes of a recent block, if they are still in memory. */
+  contents(height: Height): Payload.Contents | undefined;
   /** The namespace table of a block, if `keepTable` has saved it. */
   table(height: Height): Promise<NamespaceTable | undefined>;
   /** Caches a table, because computing it requires the whole payload. */

@@ -52,7 +52,7 @@ export const submission = z.codec(
 );
 
 /**
- * `hash` is the keccak-256 of the envelope and identifies the transaction within its namespace. `receipt` is present
+ * `hash` is keccak256(0x00 ‖ envelope), which identifies the transaction within its namespace. `receipt` is present
  * once the transaction is final.
  */
 export const submitted = z.strictObject({

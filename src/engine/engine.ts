@@ -26,6 +26,7 @@ import type { ClusterConfig } from "../protocol/ClusterConfig.ts";
 import type { Domain } from "../protocol/Domain.ts";
 import type { Evidence, Offence } from "../protocol/Evidence.ts";
 import * as Header from "../protocol/Header.ts";
+import type { Contents } from "../protocol/Payload.ts";
 import { View } from "../protocol/scalars.ts";
 import { verified } from "../protocol/Verified.ts";
 import * as Vote from "../protocol/Vote.ts";
@@ -63,6 +64,11 @@ export type Ending =
 /** `seat` is this node's committee index. The function must not throw. */
 export type EngineObserver = (output: Output, seat: number) => void;
 
+interface FinalWithContents extends Pick<Finalized, "headers" | "certificate"> {
+  /** By block hash. Blocks whose payload this node has not opened are missing. */
+  readonly contents: ReadonlyMap<Hash, Contents>;
+}
+
 export interface EnginePorts {
   readonly clock: Clock;
   readonly logger: Logger;
@@ -83,7 +89,7 @@ export interface EnginePorts {
   /** Called with every output before it is executed, for metrics. */
   readonly observer: EngineObserver | undefined;
   /** Writes final blocks and their payloads to disk. Resolves to false if `signal` aborts first. */
-  readonly store: (final: Pick<Finalized, "headers" | "certificate">, signal: AbortSignal) => Promise<boolean>;
+  readonly store: (final: FinalWithContents, signal: AbortSignal) => Promise<boolean>;
   /** Removes the transactions of these blocks from the pool. */
   readonly remember: (headers: readonly Header.Header[]) => Promise<void>;
   /** Reads a stored block's payload, and refetches it if it is damaged. */
@@ -457,6 +463,7 @@ export class RunningEpoch {
   #finalized(output: Finalized): void {
     const { leases, mempool, config, budget, mesh } = this.#ports;
     const unopened: Header.Header[] = [];
+    const contents = new Map<Hash, Contents>();
     for (const header of output.headers) {
       const opened = this.#payloads.opened(Header.hash(header));
       const { timestamp } = header;
@@ -467,6 +474,7 @@ export class RunningEpoch {
         unopened.push(header);
         continue;
       }
+      contents.set(Header.hash(header), opened.namespaces);
       budget.carried(Mempool.markIncluded(mempool, keysOf(opened), mesh.self));
       if (isCrowded(opened, config.limits)) Mempool.countCrowded(mempool);
     }
@@ -474,11 +482,11 @@ export class RunningEpoch {
     this.#builder.finalized(output);
     // This call may build a block immediately, so `#unknown` must already be up to date.
     this.#indexer.finalized(output.headers);
-    this.#storing = this.#storing.then(() => this.#store(output, unopened)).catch(this.#fail);
+    this.#storing = this.#storing.then(() => this.#store({ ...output, contents }, unopened)).catch(this.#fail);
     this.#payloads.finalized(output.certificate.vote.view);
   }
 
-  async #store(output: Finalized, unopened: readonly Header.Header[]): Promise<void> {
+  async #store(output: FinalWithContents, unopened: readonly Header.Header[]): Promise<void> {
     const { store, remember, voteLog, signer, clock } = this.#ports;
     if (!(await store(output, this.#stopped.signal))) return;
     this.#indexer.read();

@@ -16,10 +16,11 @@ import { shardsOfSeat } from "../dispersal/shardLayout.ts";
 import type { BlockLimits } from "../protocol/ClusterConfig.ts";
 import * as Header from "../protocol/Header.ts";
 import { EMPTY_NAMESPACES } from "../protocol/NamespaceTable.ts";
+import type { KnownHash } from "../protocol/Payload.ts";
 import type { Epoch, View } from "../protocol/scalars.ts";
 import type { CancelTimer, Clock } from "../runtime/clock.ts";
 import type { ChainStore } from "../chain/chainStore.ts";
-import { openPayload, type KnownHash, type OpenedPayload } from "../mempool/openPayload.ts";
+import { openPayload, type OpenedPayload } from "../mempool/openPayload.ts";
 import type { Body } from "../mesh/message.ts";
 import type { Members } from "./members.ts";
 

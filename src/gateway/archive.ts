@@ -4,7 +4,7 @@ import { DatabaseSync, type SQLInputValue, type SQLOutputValue, type StatementSy
 import type { FinalizationAt } from "../chain/chainStore.ts";
 import type { EvidenceAt } from "../chain/evidenceStore.ts";
 import * as Records from "../chain/records.ts";
-import { hashBytes, hashFromBytes, keccak256, type Hash } from "../crypto/hash.ts";
+import { hashBytes, hashFromBytes, type Hash } from "../crypto/hash.ts";
 import * as HistoryTree from "../lightclient/historyTree.ts";
 import type { BlockSummary, Extent, FinalizationQuery } from "../api/nodeQueries.ts";
 import type * as Certificate from "../protocol/Certificate.ts";
@@ -18,7 +18,7 @@ import { EPOCHS_MAX, observed, type EpochRecord } from "./participation.ts";
 import { decodeSummary, encodeSummary, summaryOf } from "./summary.ts";
 
 /** The schema version. An index with a different version is rebuilt. */
-const VERSION = 4;
+const VERSION = 5;
 /**
  * Transaction ids are random, so a commit writes almost one page per transaction. The archive therefore commits in
  * large batches. After a crash, it reads the missing blocks from the node again.
@@ -57,9 +57,9 @@ const SCHEMA = `
   PRAGMA user_version = ${String(VERSION)};
 `;
 
-/** A final block with its payload, unless that was pruned. */
+/** A final block with the contents of its payload, unless that was pruned. */
 export interface ArchivedBlock extends Records.FinalBlock {
-  readonly payload: Payload.Payload | undefined;
+  readonly contents: Payload.Contents | undefined;
   /** See `BlockSummary`. */
   readonly finalMs?: number;
 }
@@ -136,19 +136,19 @@ export class Archive {
     if (count >= COMMIT_BLOCKS || transactions >= COMMIT_TRANSACTIONS) this.#commit();
   }
 
-  #insert({ header, place, payload, finalMs }: ArchivedBlock, hash: Uint8Array): void {
+  #insert({ header, place, contents, finalMs }: ArchivedBlock, hash: Uint8Array): void {
     const { height, epoch } = header;
     this.#run("INSERT INTO blocks VALUES (?, ?, ?)", height, hash, Records.block.encode({ header, place }));
     if (Header.isHandover(header)) this.#run("INSERT INTO handovers VALUES (?, ?)", epoch, height);
     this.#uncommitted.blocks += 1;
-    if (payload !== undefined) {
-      this.#run("INSERT INTO summaries VALUES (?, ?)", height, encodeSummary(summaryOf(payload, finalMs)));
+    if (contents !== undefined) {
+      this.#run("INSERT INTO summaries VALUES (?, ?)", height, encodeSummary(summaryOf(contents, finalMs)));
     }
-    for (const { namespace, envelopes } of payload ?? []) {
+    for (const { namespace, hashes } of contents ?? []) {
       this.#run("INSERT INTO contents VALUES (?, ?, ?)", generationOf(height), signed(namespace), height);
-      this.#uncommitted.transactions += envelopes.length;
-      for (const [index, envelope] of envelopes.entries()) {
-        const id = idOf(namespace, keccak256(envelope));
+      this.#uncommitted.transactions += hashes.length;
+      for (const [index, transaction] of hashes.entries()) {
+        const id = idOf(namespace, hashBytes(transaction));
         // STORE-2: if a transaction occurs twice, the first occurrence wins.
         this.#run("INSERT OR IGNORE INTO transactions VALUES (?, ?, ?, ?)", generationOf(height), id, height, index);
       }
@@ -245,7 +245,7 @@ export class Archive {
     return row === undefined ? undefined : Height(integerIn(row, "height"));
   }
 
-  /** Returns the location of a final transaction. `hash` is the keccak-256 of its envelope. */
+  /** Returns the location of a final transaction. */
   placeOf(namespace: NamespaceId, hash: Hash): Place | undefined {
     const id = idOf(namespace, hashBytes(hash));
     const sql = "SELECT height, position FROM transactions WHERE generation = ? AND id = ?";

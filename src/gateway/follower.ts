@@ -1,12 +1,14 @@
 import { readPayload, type PayloadReader } from "../chain/payloadFiles.ts";
 import type { FinalBlock } from "../chain/records.ts";
 import type { Health, HealthProblem, NodeStatus } from "../api/nodeQueries.ts";
+import type { Hash } from "../crypto/hash.ts";
 import type { BlockLimits } from "../protocol/ClusterConfig.ts";
 import * as Header from "../protocol/Header.ts";
 import * as Payload from "../protocol/Payload.ts";
 import { Height, NO_COMMITTEE, type CommitteeId } from "../protocol/scalars.ts";
 import { assert, expectPresent } from "../runtime/assert.ts";
 import type { Clock } from "../runtime/clock.ts";
+import { keepNewest } from "../runtime/keepNewest.ts";
 import type { Archive, ArchivedBlock } from "./archive.ts";
 import { LONG_POLL_MS, type NodeUpdate, type NodeLink } from "./link.ts";
 
@@ -22,6 +24,8 @@ const GAP_MAX = 16n;
 const TIMED_BLOCKS_MAX = 4;
 /** The time to finality is not recorded for blocks older than this, for the same reason. */
 const TIMED_MS_MAX = 60_000;
+/** How many blocks keep their contents in memory. */
+const RECENT_MAX = 16;
 
 export interface FollowerPorts {
   readonly clock: Clock;
@@ -38,7 +42,7 @@ export class Follower {
   #latest: NodeUpdate;
   #heardMs: number;
   #isStopped = false;
-  #newest: ArchivedBlock | undefined;
+  readonly #recent = new Map<Hash, Payload.Contents>();
 
   private constructor(ports: FollowerPorts, first: NodeUpdate) {
     this.#ports = ports;
@@ -93,9 +97,9 @@ export class Follower {
     return { silentMs: clock.monotonicMs() - this.#heardMs, missingBlocks: missing > 0n ? missing : 0n };
   }
 
-  /** Returns the newest block's payload from memory, because every waiting submission needs it for its receipt. */
-  cachedPayload({ header }: FinalBlock): Payload.Payload | undefined {
-    return header === this.#newest?.header ? this.#newest.payload : undefined;
+  /** Returns a recent block's contents from memory, because every waiting submission needs them for its receipt. */
+  cachedContents({ header }: FinalBlock): Payload.Contents | undefined {
+    return this.#recent.get(Header.hash(header));
   }
 
   resume(): NodeUpdate["resume"] {
@@ -136,7 +140,7 @@ export class Follower {
   }
 
   /** Adds new blocks. Resolves to false if they do not continue the archive's chain. */
-  async #take({ blocks, certificates, status }: NodeUpdate): Promise<boolean> {
+  async #take({ blocks, certificates, contents, status }: NodeUpdate): Promise<boolean> {
     const { archive } = this.#ports;
     // The chain was resumed from an earlier block.
     if (blocks.length === 0 && status.height + 1n < archive.size) archive.truncate(status.height + 1n);
@@ -156,10 +160,14 @@ export class Follower {
       await this.#learnCommittee(block.header.nextCommittee);
       const finalMs = Math.max(0, nowMs - Number(block.header.timestamp));
       const isTimed = fresh.length <= TIMED_BLOCKS_MAX && finalMs <= TIMED_MS_MAX;
-      archived.push({ ...(await this.#withPayload(block)), ...(isTimed && { finalMs }) });
+      const hash = Header.hash(block.header);
+      const known = contents?.get(hash);
+      const described = known === undefined ? await this.#withContents(block) : { ...block, contents: known };
+      if (described.contents !== undefined) this.#recent.set(hash, described.contents);
+      keepNewest(this.#recent, RECENT_MAX);
+      archived.push({ ...described, ...(isTimed && { finalMs }) });
     }
     await archive.append(archived, certificates);
-    this.#newest = archived.at(-1);
     archive.prune(status.oldestHeight);
     const tip = expectPresent(archive.tip, "the block that was appended").header;
     for (const listener of [...this.#listeners]) listener(tip.height);
@@ -178,14 +186,14 @@ export class Follower {
     if (committee !== undefined) archive.saveCommittee(committee);
   }
 
-  /** The payload stays undefined if it was pruned, or could not be restored. */
-  async #withPayload(block: FinalBlock): Promise<ArchivedBlock> {
+  /** The contents stay undefined if the payload was pruned, or could not be restored. */
+  async #withContents(block: FinalBlock): Promise<ArchivedBlock> {
     const { payloads, node, limits } = this.#ports;
     const bytes = await readPayload(payloads, block);
-    if (bytes !== undefined) return { ...block, payload: decodePayload(bytes, limits) };
+    if (bytes !== undefined) return { ...block, contents: Payload.contents(decodePayload(bytes, limits)) };
     const restored = block.place.length > 0 ? await node.restorePayload(block.header.height) : undefined;
     const fetched = restored && (await readPayload(payloads, restored));
-    return { ...(restored ?? block), payload: fetched && decodePayload(fetched, limits) };
+    return { ...(restored ?? block), contents: fetched && Payload.contents(decodePayload(fetched, limits)) };
   }
 }
 

@@ -1,9 +1,11 @@
 import type { FinalBlock } from "../chain/records.ts";
 import type { EvidenceAt } from "../chain/evidenceStore.ts";
 import type { Health, NodeQueries, NodeStatus, SubmitOutcome } from "../api/nodeQueries.ts";
+import type { Hash } from "../crypto/hash.ts";
 import type * as Certificate from "../protocol/Certificate.ts";
 import type { ClusterConfig } from "../protocol/ClusterConfig.ts";
 import type * as Committee from "../protocol/Committee.ts";
+import type { Contents } from "../protocol/Payload.ts";
 import type { CommitteeId, Height } from "../protocol/scalars.ts";
 import type { Transaction } from "../protocol/Transaction.ts";
 import type { LogLevel } from "../runtime/logger.ts";
@@ -15,6 +17,8 @@ export interface NodeUpdate {
   readonly blocks: readonly FinalBlock[];
   /** The finalizations for those blocks that have their own. */
   readonly certificates: readonly Certificate.Certificate[];
+  /** By block hash, for the payloads that the node has hashed already. */
+  readonly contents?: ReadonlyMap<Hash, Contents> | undefined;
   readonly evidence: readonly EvidenceAt[];
   readonly status: NodeStatus;
   readonly health: Health;

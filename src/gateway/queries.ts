@@ -29,8 +29,10 @@ export function createQueries(ports: FollowerPorts, follower: Follower): NodeQue
   const { archive, payloads, node, limits } = ports;
   const pending = new Set<string>();
 
-  async function submit(transaction: Transaction.Transaction): Promise<SubmitOutcome> {
-    const hash = Transaction.hash(transaction);
+  async function submit(
+    transaction: Transaction.Transaction,
+    hash = Transaction.hash(transaction),
+  ): Promise<SubmitOutcome> {
     if (archive.placeOf(transaction.namespace, hash) !== undefined) return { kind: "duplicate", hash };
     const outcome = await node.submit(transaction);
     if (outcome.kind === "accepted" || outcome.kind === "duplicate") pending.add(keyOf(transaction.namespace, hash));
@@ -48,8 +50,6 @@ export function createQueries(ports: FollowerPorts, follower: Follower): NodeQue
 
   async function payload(height: Height): Promise<Payload | undefined> {
     const block = archive.blockAt(height);
-    const cached = block && follower.cachedPayload(block);
-    if (cached !== undefined) return cached;
     const bytes = block && (await readPayload(payloads, block));
     if (bytes !== undefined) return decodePayload(bytes, limits);
     if (block === undefined || block.place.length === 0) return undefined;
@@ -79,6 +79,10 @@ export function createQueries(ports: FollowerPorts, follower: Follower): NodeQue
       return Promise.resolve(height === undefined ? undefined : finalizedBlock(archive.blockAt(height)));
     },
     payload,
+    contents: (height) => {
+      const block = archive.blockAt(height);
+      return block && follower.cachedContents(block);
+    },
     table: (height) => Promise.resolve(archive.tableOf(height)),
     keepTable: (header, table) => {
       archive.saveTable(header, table);

@@ -1,7 +1,7 @@
 import { decodeAll } from "../codec/reader.ts";
 import { Writer } from "../codec/writer.ts";
 import type { BlockSummary } from "../api/nodeQueries.ts";
-import type { Payload } from "../protocol/Payload.ts";
+import type { Contents } from "../protocol/Payload.ts";
 import { NamespaceId } from "../protocol/scalars.ts";
 
 /** The number and size of a block's transactions, which are stored so that explorers do not need the payload. */
@@ -10,11 +10,11 @@ const NAMESPACES_MAX = 10_000;
 /** The sentinel for an unknown time to finality. */
 const UNKNOWN_MS = 0;
 
-export function summaryOf(payload: Payload, finalMs: number | undefined): BlockSummary {
-  const namespaces = payload.map(({ namespace, envelopes }) => ({
+export function summaryOf(contents: Contents, finalMs: number | undefined): BlockSummary {
+  const namespaces = contents.map(({ namespace, hashes, bytes }) => ({
     namespace,
-    transactions: envelopes.length,
-    bytes: envelopes.reduce((sum, { length }) => sum + length, 0),
+    transactions: hashes.length,
+    bytes,
   }));
   return { ...(finalMs !== undefined && { finalMs }), namespaces };
 }

@@ -1,10 +1,10 @@
 import type { Hash } from "../crypto/hash.ts";
-import { keccakHash } from "../crypto/hash.ts";
 import type * as Committee from "../protocol/Committee.ts";
 import type * as Header from "../protocol/Header.ts";
 import type { Height, NamespaceId } from "../protocol/scalars.ts";
 import * as FinalizedHeader from "./finalizedHeader.ts";
 import * as Proofs from "./proofs.ts";
+import * as Transaction from "../protocol/Transaction.ts";
 
 /** A block with the proof that it is final: its own certificate, or that of a later block whose history contains it. */
 export interface ConfirmedBlock {
@@ -81,7 +81,7 @@ export function verifyInclusion(
     return refused({ code: "not-in-block", namespace, height: header.height });
   }
   if (Proofs.verifyTransaction(inclusion.namespace.entry, inclusion.envelope, inclusion.transaction)) return PROVEN;
-  return refused({ code: "not-in-namespace", namespace, transaction: keccakHash(inclusion.envelope) });
+  return refused({ code: "not-in-namespace", namespace, transaction: Transaction.hash(inclusion) });
 }
 
 /**

@@ -7,7 +7,7 @@ import type { Transaction } from "../protocol/Transaction.ts";
 import { expectPresent } from "../runtime/assert.ts";
 import { keepNewest } from "../runtime/keepNewest.ts";
 
-/** A transaction with the keccak256 of its envelope. */
+/** A transaction with its `Transaction.hash`. */
 export interface HashedTransaction extends Transaction {
   readonly hash: Hash;
 }

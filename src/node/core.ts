@@ -87,7 +87,7 @@ export interface CoreOptions {
   readonly tuning?: Tuning;
 }
 
-export interface FinalBlocks {
+export interface FinalBlocks extends Pick<Finalized, "contents"> {
   readonly blocks: readonly FinalBlock[];
   readonly certificates: readonly Certificate.Certificate[];
 }
@@ -710,8 +710,8 @@ export class Core {
     };
   }
 
-  #announce({ blocks, certificate }: Finalized): void {
-    const final = { blocks, certificates: certificate === undefined ? [] : [certificate] };
+  #announce({ blocks, certificate, contents }: Finalized): void {
+    const final = { blocks, contents, certificates: certificate === undefined ? [] : [certificate] };
     for (const listener of [...this.#finalListeners]) listener(final);
   }
 

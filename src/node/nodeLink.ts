@@ -3,11 +3,14 @@ import type { Registry } from "prom-client";
 import type { Core, FinalBlocks } from "./core.ts";
 import { LONG_POLL_MS, type NodeLink } from "../gateway/link.ts";
 import type { Health, NodeStatus } from "../api/nodeQueries.ts";
+import * as Header from "../protocol/Header.ts";
 import type { Height } from "../protocol/scalars.ts";
 import type { Clock } from "../runtime/clock.ts";
 
 /** The maximum number of evidence entries per response. */
 const EVIDENCE_MAX = 100;
+/** How many finalizations stay in memory, so that a busy gateway does not have to read and hash their payloads. */
+const RECENT_MAX = 16;
 
 /** The node's side of the channel to its gateway. */
 export function createNodeLink(
@@ -16,10 +19,13 @@ export function createNodeLink(
   registry: Registry,
   health: (status: NodeStatus) => Health,
 ): NodeLink & { close(): void } {
-  let newest: FinalBlocks = { blocks: [], certificates: [] };
+  let recent: readonly FinalBlocks[] = [];
   const waiting = new Set<() => void>();
   const close = core.onFinal((final) => {
-    newest = final;
+    // After a resume, the earlier entries may belong to the abandoned branch.
+    const last = recent.at(-1)?.blocks.at(-1)?.header;
+    const isContinued = last !== undefined && final.blocks[0]?.header.parent === Header.hash(last);
+    recent = isContinued ? [...recent, final].slice(-RECENT_MAX) : [final];
     for (const wake of waiting) wake();
   });
 
@@ -38,11 +44,7 @@ export function createNodeLink(
 
   /** The newest blocks are in memory, and may not be stored yet. */
   async function blocksFrom(from: Height): Promise<FinalBlocks> {
-    const [first] = newest.blocks;
-    const last = newest.blocks.at(-1);
-    const isNewest =
-      first !== undefined && last !== undefined && first.header.height <= from && from <= last.header.height;
-    return isNewest ? newest : core.finalBlocks(from);
+    return recent.find(({ blocks }) => blocks.some(({ header }) => header.height === from)) ?? core.finalBlocks(from);
   }
 
   return {

@@ -1,8 +1,10 @@
 import { decodeAll, DecodeError, type DecodeFault, type Reader } from "../codec/reader.ts";
 import { Writer } from "../codec/writer.ts";
+import { hashBytes, hashFromBytes, type Hash } from "../crypto/hash.ts";
+import * as Merkle from "../crypto/merkle.ts";
 import type { BlockLimits } from "./ClusterConfig.ts";
 import * as HandoverIndex from "./HandoverIndex.ts";
-import * as NamespaceTable from "./NamespaceTable.ts";
+import type * as NamespaceTable from "./NamespaceTable.ts";
 import { NamespaceId } from "./scalars.ts";
 import * as Transaction from "./Transaction.ts";
 
@@ -96,12 +98,31 @@ function check(payload: Payload, limits: BlockLimits): PayloadFault | undefined 
   return undefined;
 }
 
-/** The namespace table that the header commits to. */
-export function table(payload: Payload): NamespaceTable.NamespaceTable {
+/** Describes a payload without its bytes. This is enough to index its transactions and to prove them. */
+export type Contents = readonly {
+  readonly namespace: NamespaceId;
+  readonly hashes: readonly Hash[];
+  /** The total length of the envelopes. */
+  readonly bytes: number;
+}[];
+
+/** Returns the hash of an envelope if it is already known. */
+export type KnownHash = (envelope: Uint8Array) => Hash | undefined;
+
+export function contents(payload: Payload, known?: KnownHash): Contents {
   return payload.map(({ namespace, envelopes }) => ({
     namespace,
-    txCount: BigInt(envelopes.length),
-    txRoot: NamespaceTable.txRoot(envelopes),
+    hashes: envelopes.map((envelope) => known?.(envelope) ?? Transaction.hash({ envelope })),
+    bytes: envelopes.reduce((sum, { length }) => sum + length, 0),
+  }));
+}
+
+/** The namespace table that the header commits to. */
+export function table(described: Contents): NamespaceTable.NamespaceTable {
+  return described.map(({ namespace, hashes }) => ({
+    namespace,
+    txCount: BigInt(hashes.length),
+    txRoot: hashFromBytes(Merkle.rootOf(Merkle.tree(hashes.map(hashBytes)))),
   }));
 }
 

@@ -1,6 +1,7 @@
 import { concatBytes } from "../codec/hex.ts";
 import { Writer } from "../codec/writer.ts";
-import { hashBytes, keccakHash, type Hash } from "../crypto/hash.ts";
+import { hashBytes, hashFromBytes, keccakHash, type Hash } from "../crypto/hash.ts";
+import { leafHash } from "../crypto/merkle.ts";
 import { type NamespaceId } from "./scalars.ts";
 
 /**
@@ -33,9 +34,12 @@ export const LEASED_OVERHEAD_BYTES = 1 + 8 + 8 + SIGNATURE_BYTES;
 const LEASE_PREFIX = new TextEncoder().encode("Crema lease 1");
 export const PLAIN_OVERHEAD_BYTES = 1;
 
-/** The hash of the envelope, which identifies a transaction within its namespace. */
-export function hash(transaction: Transaction): Hash {
-  return keccakHash(transaction.envelope);
+/**
+ * PAYLOAD-7: identifies a transaction within its namespace. It is also the transaction's leaf hash in the namespace's
+ * Merkle tree, so nobody has to hash an envelope twice.
+ */
+export function hash({ envelope }: Pick<Transaction, "envelope">): Hash {
+  return hashFromBytes(leafHash(envelope));
 }
 
 export function plain(namespace: NamespaceId, data: Uint8Array): Transaction {

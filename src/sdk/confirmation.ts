@@ -1,5 +1,4 @@
 import type { Hash } from "../crypto/hash.ts";
-import { keccakHash } from "../crypto/hash.ts";
 import * as Confirmation from "../lightclient/confirmation.ts";
 import type { NamespaceId } from "../protocol/scalars.ts";
 import { sleep, type Clock } from "../runtime/clock.ts";
@@ -8,6 +7,7 @@ import { isTransient, ProblemError, VerificationError } from "./errors.ts";
 import { withFreshAnchor } from "./follow.ts";
 import type { Transport } from "./transport.ts";
 import { requireProven, type Trust } from "./trust.ts";
+import * as Transaction from "../protocol/Transaction.ts";
 
 export interface Confirmer {
   readonly transport: Transport;
@@ -33,7 +33,7 @@ export function confirmation(
       request,
       schema,
       async (given, endpoint) => {
-        const hash = keccakHash(given.envelope);
+        const hash = Transaction.hash(given);
         if (hash !== transaction) {
           throw new VerificationError(endpoint, { code: "wrong-transaction", given: hash, expected: transaction });
         }

@@ -1,6 +1,5 @@
 import type { Anchor } from "../api/views.ts";
 import type { Hash } from "../crypto/hash.ts";
-import { keccakHash } from "../crypto/hash.ts";
 import type { NamespaceBlock } from "../lightclient/confirmation.ts";
 import * as Confirmation from "../lightclient/confirmation.ts";
 import type { FinalizedHeader } from "../lightclient/finalizedHeader.ts";
@@ -236,5 +235,5 @@ function transactionOf(envelope: Uint8Array, index: number): NamespaceTransactio
   const opened = Transaction.open(envelope);
   // Validators check that every envelope is well formed before they vote.
   const data = opened.ok ? opened.data : new Uint8Array(0);
-  return { hash: keccakHash(envelope), index, envelope, data };
+  return { hash: Transaction.hash({ envelope }), index, envelope, data };
 }

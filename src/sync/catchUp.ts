@@ -3,6 +3,7 @@ import type { ChainStore } from "../chain/chainStore.ts";
 import { BLOCKS_MAX, type Answer, type BlocksAnswer } from "../chain/question.ts";
 import type { FinalBlock } from "../chain/records.ts";
 import type { Bls } from "../crypto/bls.ts";
+import type { Hash } from "../crypto/hash.ts";
 import type { L1View } from "../l1/l1View.ts";
 import * as Certificate from "../protocol/Certificate.ts";
 import type { ClusterConfig } from "../protocol/ClusterConfig.ts";
@@ -10,6 +11,7 @@ import type { Committee } from "../protocol/Committee.ts";
 import type { Domain } from "../protocol/Domain.ts";
 import * as Header from "../protocol/Header.ts";
 import * as History from "../protocol/History.ts";
+import type { Contents } from "../protocol/Payload.ts";
 import { Height, type CommitteeId } from "../protocol/scalars.ts";
 import type { Vote } from "../protocol/Vote.ts";
 import { assert } from "../runtime/assert.ts";
@@ -29,6 +31,8 @@ const STUCK_MS = 10_000;
 export interface Finalized {
   readonly blocks: readonly FinalBlock[];
   readonly certificate: Certificate.Certificate | undefined;
+  /** By block hash, for the payloads that this node has hashed already. */
+  readonly contents?: ReadonlyMap<Hash, Contents> | undefined;
 }
 
 export interface SyncPorts {
@@ -185,7 +189,7 @@ function isResuming(l1: L1View): boolean {
 /** STORE-1: stores blocks with their payloads. Returns false if `signal` aborted it. */
 export async function store(
   ports: SyncPorts,
-  { headers, certificate }: Pick<Range, "headers"> & { readonly certificate?: Certificate.Certificate },
+  { headers, certificate, contents }: Pick<Range, "headers"> & Partial<Omit<Finalized, "blocks">>,
   newest: Height,
   signal: AbortSignal,
 ): Promise<boolean> {
@@ -197,7 +201,7 @@ export async function store(
   let history = historyOf(chain);
   assert(history.size === fresh[0]?.height, "blocks must be stored in order");
   for (const header of fresh) history = History.append(history, Header.hash(header));
-  announce({ blocks, certificate });
+  announce({ blocks, certificate, contents });
   await chain.append(blocks, certificate, history);
   ports.stored(chain.height);
   return true;

@@ -69,7 +69,7 @@ export async function writeLongChain(path: string, plan: LongChain): Promise<Has
     const bytes = Payload.encode(payload);
     const header = next(plan, parent, history, {
       payload: disperse(bytes, layout).commitment,
-      namespaces: NamespaceTable.root(Payload.table(payload)),
+      namespaces: NamespaceTable.root(Payload.table(Payload.contents(payload))),
     });
     const hash = Header.hash(header);
     const vote = Vote.finalize(header.epoch, header.viewNumber, hash);

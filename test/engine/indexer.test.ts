@@ -34,7 +34,7 @@ function blockOn(parent: Header.Header, text: string, more: readonly Transaction
   const height = Height(parent.height + 1n);
   const header = {
     ...{ ...parent, height, epoch, parent: Header.hash(parent), committee: committee.id },
-    namespaces: NamespaceTable.root(Payload.table(payload)),
+    namespaces: NamespaceTable.root(Payload.table(Payload.contents(payload))),
     nextCommittee: height % BigInt(EPOCH_LENGTH) === 0n ? CommitteeId(2n) : NO_COMMITTEE,
   };
   return { header, opened: withHashes(Payload.encode(payload), payload) };

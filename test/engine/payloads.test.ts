@@ -32,7 +32,7 @@ function headerOf(of: Dispersal, namespaces: Hash): Header.Header {
   return { ...common, payload: of.commitment, namespaces };
 }
 
-const header = headerOf(dispersal, NamespaceTable.root(Payload.table(payload)));
+const header = headerOf(dispersal, NamespaceTable.root(Payload.table(Payload.contents(payload))));
 const block = Header.hash(header);
 
 const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));

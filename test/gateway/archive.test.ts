@@ -18,7 +18,11 @@ const transactionOf = (number: number) => Transaction.plain(namespace, Uint8Arra
 const payloadOf = (...numbers: number[]) => [
   { namespace, envelopes: numbers.map((each) => transactionOf(each).envelope) },
 ];
-const archived = ({ header, payload }: ChainBlock): ArchivedBlock => ({ header, place: NO_PLACE, payload });
+const archived = ({ header, payload }: ChainBlock): ArchivedBlock => ({
+  header,
+  place: NO_PLACE,
+  contents: Payload.contents(payload),
+});
 
 let directory: string;
 let path: string;
@@ -113,7 +117,7 @@ describe("archive", () => {
     expect(archive.extentOf(last, Height(5n))).toBeUndefined();
     expect(archive.extentOf(NamespaceId(8n), Height(0n))).toBeUndefined();
     const [third, fourth] = [chain.at(3), chain.at(4)];
-    const table = Payload.table(third.payload);
+    const table = Payload.table(Payload.contents(third.payload));
     expect(archive.tableOf(Height(3n))).toBeUndefined();
     archive.saveTable(third.header, table);
     // The chain switched branches, so a different block is now at this height.

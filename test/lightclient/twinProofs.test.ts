@@ -116,7 +116,7 @@ describe("the TypeScript and Solidity verifiers", () => {
       const { header, payload } = twin.chain.at(each.height);
       const block = blockProof(header, historyOf(each.height));
       const asked = NamespaceId(BigInt(each.asked));
-      const proof = Proofs.proveNamespace(Payload.table(payload), asked);
+      const proof = Proofs.proveNamespace(Payload.table(Payload.contents(payload)), asked);
       const size = each.kind === 8 ? BigInt(each.a % 10) : proof.size;
       if (proof.kind === "present") {
         const shown = { ...mutatedRow(proof, each), size };
@@ -152,7 +152,7 @@ describe("the TypeScript and Solidity verifiers", () => {
       const share = payload[each.asked % Math.max(payload.length, 1)];
       if (share === undefined) return [false, false];
       const block = blockProof(header, historyOf(each.height));
-      const proof = Proofs.proveNamespace(Payload.table(payload), share.namespace);
+      const proof = Proofs.proveNamespace(Payload.table(Payload.contents(payload)), share.namespace);
       if (proof.kind !== "present") throw new Error("in the table");
       const namespace = L1Proofs.namespaceProof(proof);
       if (each.a % 2 === 0) {

@@ -55,7 +55,7 @@ export class ModelCrema {
     for (const [key] of fresh) this.#published.set(key, height);
     const content = fresh.map(([, data], index) => {
       const { envelope } = Transaction.plain(HandoverIndex.LISTED, data);
-      return { data, envelope, index, hash: keccakHash(envelope) };
+      return { data, envelope, index, hash: Transaction.hash({ envelope }) };
     });
     this.#contents.push(content);
     for (const { hash } of content) this.#places.set(hash, height);

@@ -1,7 +1,6 @@
 import { afterEach, describe, expect, it } from "vitest";
 
 import { createNativeBls } from "../../src/crypto/blsNative.ts";
-import { keccakHash } from "../../src/crypto/hash.ts";
 import { keyOf } from "../../src/mempool/mempool.ts";
 import { ed25519KeyOf } from "../../src/crypto/ed25519.ts";
 import { createTlsTransport, type TlsTransport } from "../../src/network/tlsTransport.ts";
@@ -115,7 +114,7 @@ describe("nodes", () => {
     await ready;
     const included = await includedIn(third);
     for (const { namespace, envelope } of [one, two]) {
-      expect(included).toContain(keyOf(namespace, keccakHash(envelope)));
+      expect(included).toContain(keyOf(namespace, Transaction.hash({ envelope })));
     }
     for (let height = 0n; height <= 12n; height++) {
       const hashes = await Promise.all(nodes.map(async (node) => (await node.blockAt(Height(height)))?.hash));

@@ -123,7 +123,7 @@ describe("Payload", () => {
     expect(faultOf(raw([[1n, [envelope]]]))).toMatchObject({ code });
   });
 
-  it("PAYLOAD-7: a transaction's hash is that of its envelope", () => {
-    expect(Transaction.hash(plain(1n, 2, 3))).toBe(keccakHash(Uint8Array.of(0, 2, 3)));
+  it("PAYLOAD-7: a transaction's hash is the leaf hash of its envelope", () => {
+    expect(Transaction.hash(plain(1n, 2, 3))).toBe(keccakHash(Uint8Array.of(0, 0, 2, 3)));
   });
 });

@@ -169,8 +169,8 @@ export const BROKEN_RULES: Readonly<Record<string, BrokenRule>> = {
     edits: [
       edit(
         "src/mempool/openPayload.ts",
-        "if (NamespaceTable.root(Payload.table(decoded.payload)) !== namespaces)",
-        "if (false)",
+        "NamespaceTable.root(Payload.table(opened.namespaces)) === namespaces",
+        "true",
       ),
     ],
   },

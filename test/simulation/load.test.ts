@@ -1,6 +1,5 @@
 import { beforeAll, describe, expect, it } from "vitest";
 
-import { keccakHash } from "../../src/crypto/hash.ts";
 import { Height, NamespaceId, U64_MAX } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
 import { createLeaseUser, leaseWithKey, submitterOf } from "../../src/sdk/lease.ts";
@@ -77,7 +76,7 @@ async function offer(
       height += 1n;
       void reader.payload(Height(height)).then((payload) => {
         for (const envelope of (payload ?? []).flatMap(({ envelopes }) => envelopes)) {
-          const hash = keccakHash(envelope);
+          const hash = Transaction.hash({ envelope });
           for (const { acceptedAtMs, tookMs } of tallies) {
             const sinceMs = acceptedAtMs.get(hash);
             if (sinceMs !== undefined) tookMs.set(hash, nowMs - sinceMs);

@@ -31,7 +31,7 @@ const content = Payload.fromTransactions([Transaction.plain(NamespaceId(7n), Uin
 export const payload = Payload.encode(content);
 export const withPayload = {
   payload: disperse(payload, shardLayout([1n, 1n, 1n, 1n], 4)).commitment,
-  namespaces: NamespaceTable.root(Payload.table(content)),
+  namespaces: NamespaceTable.root(Payload.table(Payload.contents(content))),
 };
 
 /** A standalone chain that syncs from the given sources. */

@@ -163,7 +163,7 @@ function payloads(): Vector[] {
   const lists = [[], [plain(1n, "")], [plain(7n, "b"), plain(7n, "a"), plain(2n, "c"), plain(MAX, "d")]];
   return lists.map((transactions) => {
     const payload = Payload.fromTransactions(transactions);
-    const table = Payload.table(payload);
+    const table = Payload.table(Payload.contents(payload));
     return {
       transactions: transactions.map((item) => ({ ...item, hash: Transaction.hash(item) })),
       encoded: toHex(Payload.encode(payload)),

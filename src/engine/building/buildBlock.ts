@@ -120,6 +120,7 @@ export function buildBlock(
   const hashes = new Map(transactions.map(({ envelope, hash }) => [envelope, hash]));
   const bytes = Payload.encode(payload);
   const dispersal = disperse(bytes, members.layout);
+  const opened = withHashes(bytes, payload, (envelope) => hashes.get(envelope));
   const now = BigInt(ports.clock.wallMs());
   const header: Header.Header = {
     height: Height(parent.height + 1n),
@@ -130,9 +131,9 @@ export function buildBlock(
     parent: headerHash(parent),
     history,
     payload: dispersal.commitment,
-    namespaces: NamespaceTable.root(Payload.table(payload)),
+    namespaces: NamespaceTable.root(Payload.table(opened.namespaces)),
     ...fields,
     proposer: members.seat,
   };
-  return { header, dispersal, opened: withHashes(bytes, payload, (envelope) => hashes.get(envelope)) };
+  return { header, dispersal, opened };
 }

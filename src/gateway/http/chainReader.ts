@@ -1,12 +1,12 @@
 import type { Anchor } from "../../api/views.ts";
-import { hashFromBytes, type Hash } from "../../crypto/hash.ts";
+import { hashBytes, hashFromBytes, type Hash } from "../../crypto/hash.ts";
 import * as Merkle from "../../crypto/merkle.ts";
 import type { ConfirmedBlock, InclusionProof, NamespaceBlock } from "../../lightclient/confirmation.ts";
 import type { FinalizedHeader } from "../../lightclient/finalizedHeader.ts";
 import * as Proofs from "../../lightclient/proofs.ts";
 import type * as Header from "../../protocol/Header.ts";
 import * as NamespaceTable from "../../protocol/NamespaceTable.ts";
-import type * as Payload from "../../protocol/Payload.ts";
+import * as Payload from "../../protocol/Payload.ts";
 import type { Height, NamespaceId } from "../../protocol/scalars.ts";
 import { assert, expectPresent } from "../../runtime/assert.ts";
 import { keepNewest } from "../../runtime/keepNewest.ts";
@@ -62,6 +62,10 @@ export function createChainReader(queries: NodeQueries): ChainReader {
     throw new ProblemError("pruned", `this node does not store the payload at height ${values.height}`, values);
   }
 
+  async function contents(of: FinalizedBlock): Promise<Payload.Contents> {
+    return queries.contents(of.header.height) ?? Payload.contents(await payload(of));
+  }
+
   /** Returns the cached table, or undefined if it has not been computed yet. */
   async function knownTable(of: FinalizedBlock): Promise<NamespaceTable.NamespaceTable | undefined> {
     if (of.header.namespaces === NamespaceTable.EMPTY_NAMESPACES) return [];
@@ -72,7 +76,7 @@ export function createChainReader(queries: NodeQueries): ChainReader {
   function trees(of: FinalizedBlock): Promise<Trees> {
     const known = recent.get(of.hash);
     if (known !== undefined) return known;
-    const grown = payload(of).then((found) => {
+    const grown = contents(of).then((found) => {
       const made = treesOf(found);
       queries.keepTable(of.header, made.table);
       return made;
@@ -121,12 +125,12 @@ export function createChainReader(queries: NodeQueries): ChainReader {
   return { block, payload, inclusion, namespace, costOf, confirm, historyPath };
 }
 
-function treesOf(payload: Payload.Payload): Trees {
+function treesOf(contents: Payload.Contents): Trees {
   const transactions = new Map<NamespaceId, Merkle.Tree>();
-  const table = payload.map(({ namespace, envelopes }) => {
-    const tree = Merkle.tree(envelopes.map(Merkle.leafHash));
+  const table = contents.map(({ namespace, hashes }) => {
+    const tree = Merkle.tree(hashes.map(hashBytes));
     transactions.set(namespace, tree);
-    return { namespace, txCount: BigInt(envelopes.length), txRoot: hashFromBytes(Merkle.rootOf(tree)) };
+    return { namespace, txCount: BigInt(hashes.length), txRoot: hashFromBytes(Merkle.rootOf(tree)) };
   });
   return { table, transactions };
 }

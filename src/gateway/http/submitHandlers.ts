@@ -34,8 +34,8 @@ export function submitHandlers(
           : Transaction.leased(namespace, body.data, query.lease);
       const bytes = transaction.envelope.length;
       checkLength(bytes, limits.transactionBytesMax);
-      const outcome = await queries.submit(transaction);
       const hash = Transaction.hash(transaction);
+      const outcome = await queries.submit(transaction, hash);
       if (query.wait !== "true") {
         refuseUnlessAccepted(outcome);
         return { namespace, hash };

@@ -69,7 +69,7 @@ export function proposedBlock(dataBytes: number, changes: Partial<Header.Header>
   const transactions = Payload.fromTransactions([Transaction.plain(NamespaceId(9n), new Uint8Array(dataBytes))]);
   const payload = Payload.encode(transactions);
   const dispersal = disperse(payload, membersFrom(leader).layout);
-  const namespaces = NamespaceTable.root(Payload.table(transactions));
+  const namespaces = NamespaceTable.root(Payload.table(Payload.contents(transactions)));
   const chain = chainOf(1, 0n, { payload: dispersal.commitment, namespaces, proposer: leader, ...changes });
   const header = expectPresent(chain[0], "a block");
   const block = Header.hash(header);

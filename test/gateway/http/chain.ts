@@ -162,7 +162,7 @@ export class Chain {
       parent: tip.hash,
       history: History.root(this.#history),
       payload: keccakHash(Payload.encode(payload)),
-      namespaces: NamespaceTable.root(Payload.table(payload)),
+      namespaces: NamespaceTable.root(Payload.table(Payload.contents(payload))),
       l1Number: 100n + height,
       l1Hash: hashFromBytes(new Uint8Array(32).fill(7)),
       nextCommittee: isHandover ? this.committeeOf(epoch + 1n).committee.id : NO_COMMITTEE,

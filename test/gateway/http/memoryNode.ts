@@ -53,7 +53,7 @@ export function memoryNode(chain: Chain): MemoryNode {
   function transactionPlace(namespace: NamespaceId, hash: Hash): Awaited<ReturnType<NodeQueries["transaction"]>> {
     for (const { header, payload } of chain.blocks) {
       const part = payload.find((candidate) => candidate.namespace === namespace);
-      const index = part?.envelopes.findIndex((envelope) => Transaction.hash({ namespace, envelope }) === hash) ?? -1;
+      const index = part?.envelopes.findIndex((envelope) => Transaction.hash({ envelope }) === hash) ?? -1;
       if (index !== -1) return { kind: "finalized", height: header.height, index };
     }
     const pending = waiting.some((each) => each.namespace === namespace && Transaction.hash(each) === hash);
@@ -106,10 +106,11 @@ export function memoryNode(chain: Chain): MemoryNode {
     blockByHash: (hash) => Promise.resolve(asBlock(chain.blocks.find((block) => block.hash === hash))),
     payload: (height) => Promise.resolve(height < oldest ? undefined : chain.blocks[Number(height)]?.payload),
     table: () => Promise.resolve(undefined),
+    contents: () => undefined,
     keepTable: () => undefined,
     summary: (height) => {
       const block = height < oldest ? undefined : chain.blocks[Number(height)];
-      return Promise.resolve(block && summaryOf(block.payload, undefined));
+      return Promise.resolve(block && summaryOf(Payload.contents(block.payload), undefined));
     },
     participation: () => {
       const epochs = Map.groupBy(
