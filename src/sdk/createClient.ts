@@ -13,7 +13,7 @@ import { followBlocks, followNamespace, type Follower } from "./follow.ts";
 import { heightAt } from "./heightAt.ts";
 import * as L1Proof from "./l1Proof.ts";
 import { createLeaseUser, type UseLease } from "./lease.ts";
-import { enqueue, offerOf, submit, type Offer, type Submitter } from "./submit.ts";
+import { enqueue, submit, type Input, type Submitter } from "./submit.ts";
 import { createBlockWaiters, type OpenStream } from "./blockWaiter.ts";
 import { createTransport, type Fetch } from "./transport.ts";
 import { committeeRequests, createTrust } from "./trust.ts";
@@ -60,7 +60,7 @@ export async function createClient(options: ClientOptions): Promise<Client> {
     useLease,
     submitTo: options.submitTo ?? 1,
     pace: { typicalMs: 0 },
-    refusals: new Map(),
+    windows: new Map(),
   });
 }
 
@@ -94,8 +94,8 @@ function assemble(parts: Parts): Client {
     return { ...parts, submitTimeoutMs: Math.min(submitTimeoutMs, timeoutMs) };
   }
 
-  async function offer({ namespace, data }: Data): Promise<Offer> {
-    return offerOf(namespace, data, await parts.useLease(namespace, data));
+  async function offer({ namespace, data }: Data): Promise<Input> {
+    return { namespace, data, use: await parts.useLease(namespace, data) };
   }
 
   /** SDK-11: the deadline includes `read`, because that may wait for a remote signer or a person. */

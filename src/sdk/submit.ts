@@ -2,11 +2,12 @@ import type { Hash } from "../crypto/hash.ts";
 import type { Confirmation } from "../lightclient/confirmation.ts";
 import type { NamespaceId } from "../protocol/scalars.ts";
 import * as Transaction from "../protocol/Transaction.ts";
-import { sleep } from "../runtime/clock.ts";
+import { sleep, type Clock } from "../runtime/clock.ts";
 import type { Queued, Submission } from "./client.ts";
 import { confirmation, requireConfirmed, unlessUnavailable, type Confirmer } from "./confirmation.ts";
 import * as Endpoints from "./endpoints.ts";
 import { BusyError, isBusy, isTransient, PendingError, ProblemError, VerificationError } from "./errors.ts";
+import { SubmissionWindow } from "./window.ts";
 
 export interface Submitter extends Confirmer {
   /** How long to keep retrying if no endpoint accepts the transaction. */
@@ -14,13 +15,8 @@ export interface Submitter extends Confirmer {
   /** How many endpoints `submit` sends a transaction to at once. */
   readonly submitTo: number;
   readonly pace: Pace;
-  /** SDK-13: the latest "busy" response for each lease. Submissions without a lease use the key 0. */
-  readonly refusals: Map<bigint, Refusal>;
-}
-
-interface Refusal {
-  readonly error: ProblemError;
-  readonly untilMs: number;
+  /** SDK-13: one for each lease. Submissions without a lease use the key 0. */
+  readonly windows: Map<bigint, SubmissionWindow>;
 }
 
 /** A moving average of the time to finality. */
@@ -33,35 +29,49 @@ const RETRY_MS_MAX = 5_000;
 /** Weight of the latest sample in the moving average. */
 const PACE_WEIGHT = 1 / 8;
 
-/** A transaction to submit. */
-export interface Offer extends Transaction.Transaction {
+/** What a caller submits. */
+export interface Input {
+  readonly namespace: NamespaceId;
   readonly data: Uint8Array;
-  readonly hash: Hash;
-  readonly use?: Transaction.LeaseUse;
+  readonly use: Transaction.LeaseUse | undefined;
 }
 
-export function offerOf(namespace: NamespaceId, data: Uint8Array, use?: Transaction.LeaseUse): Offer {
+interface Offer extends Input, Transaction.Transaction {
+  readonly hash: Hash;
+}
+
+/** Copies and hashes the data. A client that is backing off rejects submissions before it does this work. */
+function offerOf({ namespace, data, use }: Input): Offer {
   const transaction = use === undefined ? Transaction.plain(namespace, data) : Transaction.leased(namespace, data, use);
-  return { ...transaction, data, hash: Transaction.hash(transaction), ...(use && { use }) };
+  return { ...transaction, data, use, hash: Transaction.hash(transaction) };
 }
 
 /**
  * SDK-8: resubmits a transaction until an endpoint proves that it is final, in case an endpoint has lost it. Retries are
  * idempotent, because identical bytes in the same namespace are the same transaction.
  */
-export async function submit(submitter: Submitter, offer: Offer, signal: AbortSignal): Promise<Submission> {
+export async function submit(submitter: Submitter, input: Input, signal: AbortSignal): Promise<Submission> {
   const { clock, pollMs, pace } = submitter;
-  const { namespace, hash } = offer;
-  const retry = createRetries(submitter, signal);
+  const deadlineMs = clock.monotonicMs() + submitter.submitTimeoutMs;
+  const retry = createRetries(clock, deadlineMs, signal);
+  const window = windowOf(submitter, input);
+  const { namespace } = input;
+  let made: Offer | undefined;
+  const offer = (): Offer => (made ??= offerOf(input));
+  let askedAtMs = 0;
+  const send = (): Promise<Confirmation> => {
+    askedAtMs = clock.monotonicMs();
+    return offerOnce(submitter, offer(), signal);
+  };
   let isTaken = false;
   for (;;) {
-    const askedAtMs = clock.monotonicMs();
     try {
-      const confirmed = await unlessRefused(submitter, offer, () => offerOnce(submitter, offer, signal));
+      const confirmed = await window.run(send, isTaken ? Infinity : deadlineMs, signal);
       pace.typicalMs += (clock.monotonicMs() - askedAtMs - pace.typicalMs) * PACE_WEIGHT;
-      return { namespace, hash, confirmation: confirmed };
+      return { namespace, hash: offer().hash, confirmation: confirmed };
     } catch (error) {
       if (isRepeated(error)) {
+        const { hash } = offer();
         const found = await unlessUnavailable(confirmation(submitter, namespace, hash, signal));
         if (found !== undefined) return { namespace, hash, confirmation: found };
       }
@@ -99,16 +109,18 @@ function offerOnce(
 }
 
 /** Retries until an endpoint accepts the transaction. */
-export async function enqueue(submitter: Submitter, offer: Offer, signal: AbortSignal): Promise<Queued> {
-  const { namespace, hash, data, use } = offer;
+export async function enqueue(submitter: Submitter, input: Input, signal: AbortSignal): Promise<Queued> {
+  const { namespace, hash, data, use } = offerOf(input);
   const { request, schema } = Endpoints.submitTransaction(namespace, data, use, false);
-  const retry = createRetries(submitter, signal);
+  const deadlineMs = submitter.clock.monotonicMs() + submitter.submitTimeoutMs;
+  const retry = createRetries(submitter.clock, deadlineMs, signal);
   for (;;) {
     try {
       const check = (answer: { readonly hash: Hash }, endpoint: string): void => {
         requireSame(endpoint, answer.hash, hash);
       };
-      await unlessRefused(submitter, offer, () => submitter.transport.ask(request, schema, check, signal));
+      const send = (): Promise<void> => submitter.transport.ask(request, schema, check, signal);
+      await windowOf(submitter, input).run(send, deadlineMs, signal);
       return { namespace, hash, repeated: false };
     } catch (error) {
       if (isRepeated(error)) return { namespace, hash, repeated: true };
@@ -117,35 +129,17 @@ export async function enqueue(submitter: Submitter, offer: Offer, signal: AbortS
   }
 }
 
-/** SDK-13: rejects submissions locally until the backoff that an endpoint requested has passed. */
-async function unlessRefused<T>({ clock, refusals }: Submitter, { use }: Offer, ask: () => Promise<T>): Promise<T> {
-  const lease = use?.lease ?? 0n;
-  const known = refusals.get(lease);
-  const leftMs = (known?.untilMs ?? 0) - clock.monotonicMs();
-  if (known !== undefined && leftMs > 0) {
-    const { endpoint, problem, values } = known.error;
-    throw new ProblemError(endpoint, problem, values, leftMs);
-  }
-  refusals.delete(lease);
-  try {
-    return await ask();
-  } catch (error) {
-    if (isBusy(error)) {
-      refusals.set(lease, { error, untilMs: clock.monotonicMs() + (error.retryAfterMs ?? RETRY_MS) });
-    }
-    throw error;
-  }
+function windowOf({ clock, windows }: Submitter, { use }: Input): SubmissionWindow {
+  const window = windows.get(use?.lease ?? 0n) ?? new SubmissionWindow(clock);
+  windows.set(use?.lease ?? 0n, window);
+  return window;
 }
 
 /**
- * Returns a function that waits before the next attempt. It throws the error if it is not temporary, or if the wait would be
- * too long.
+ * Returns a function that waits before the next attempt. It throws the error if it is not temporary, or if the wait would
+ * pass the deadline.
  */
-function createRetries(
-  { clock, submitTimeoutMs }: Submitter,
-  signal: AbortSignal,
-): (refusal: unknown) => Promise<void> {
-  const deadlineMs = clock.monotonicMs() + submitTimeoutMs;
+function createRetries(clock: Clock, deadlineMs: number, signal: AbortSignal): (refusal: unknown) => Promise<void> {
   let pauseMs = RETRY_MS;
   return async (refusal) => {
     if (!isTransient(refusal)) throw refusal;
