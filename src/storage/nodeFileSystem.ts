@@ -1,3 +1,4 @@
+import { constants } from "node:fs";
 import { chmod, mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 
@@ -36,10 +37,22 @@ async function attempt<T>(path: string, work: () => Promise<T>): Promise<T> {
   }
 }
 
-const OPEN_FLAGS: Readonly<Record<OpenMode, string>> = { create: "wx+", existing: "r+", read: "r" };
+/**
+ * With O_DSYNC, a write and its sync are one trip to the thread pool instead of two, and every vote waits for two of
+ * them. Only Linux guarantees that the flag flushes the disk's cache.
+ */
+const ARE_WRITES_DURABLE = process.platform === "linux";
+const WRITABLE = constants.O_RDWR | (ARE_WRITES_DURABLE ? constants.O_DSYNC : 0);
+const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
+  create: WRITABLE | constants.O_CREAT | constants.O_EXCL,
+  existing: WRITABLE,
+  read: constants.O_RDONLY,
+};
 
 async function openFile(path: string, mode: OpenMode): Promise<FileHandle> {
   const file = await open(path, OPEN_FLAGS[mode], 0o600);
+  // What an earlier process wrote may still be only in the cache.
+  let needsSync = true;
   return {
     write: (bytes, position) =>
       attempt(path, async () => {
@@ -61,8 +74,14 @@ async function openFile(path: string, mode: OpenMode): Promise<FileHandle> {
         return out.subarray(0, read);
       }),
     size: () => attempt(path, async () => (await file.stat()).size),
-    truncate: (size) => attempt(path, () => file.truncate(size)),
-    sync: () => attempt(path, () => file.datasync()),
+    truncate: async (size) => {
+      await attempt(path, () => file.truncate(size));
+      needsSync = true;
+    },
+    sync: async () => {
+      if (needsSync) await attempt(path, () => file.datasync());
+      needsSync = !ARE_WRITES_DURABLE;
+    },
     close: () => attempt(path, () => file.close()),
   };
 }
