@@ -14,7 +14,7 @@ maxAnchorLag: 96 # L1 blocks; Ethereum finalizes 32 at a time
 l1Finality: { mode: finalized }
 voteWindow: 64
 
-inlinePayloadBytesMax: 4096 # larger payloads are sent in shards
+inlineTotalBytesMax: 786432 # a leader sends shards if whole copies for everyone would exceed this
 shards: [] # one for each member
 limits:
   transactionBytesMax: 131072

@@ -55,11 +55,15 @@ export interface Anchor {
   readonly certificate: Verified<Finalization> | undefined;
 }
 
-/** A proposal for the current epoch, from any peer. The leader's `notarize` signature has been verified. */
+/**
+ * A proposal for the current epoch. PROP-8: the leader's signature must be verified unless the proposal came over the
+ * leader's own connection and is the first in its view.
+ */
 export interface ProposalReceived {
   readonly type: "proposal";
   readonly from: Peer;
-  readonly proposal: Verified<Proposal>;
+  readonly proposal: Proposal;
+  readonly isVerified: boolean;
 }
 
 /**
@@ -141,7 +145,7 @@ export interface Certified {
   readonly verdict: Verdict;
 }
 
-/** A timer from `set-timer` has fired. Timers are never cancelled, and stale ones are ignored. */
+/** A timer from `set-timer` has fired. A timer is ignored once a newer one of its kind is set, so it may be cancelled. */
 export interface TimerFired {
   readonly type: "timer";
   readonly timer: Timer;

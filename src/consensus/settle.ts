@@ -72,8 +72,8 @@ function actInView(draft: Draft): void {
 }
 
 /**
- * PROP-1, PROP-2: re-proposes the handover, requests a new block, or nullifies the view if there is no parent to build
- * on.
+ * PROP-1: re-proposes the handover, or requests a new block. PROP-2: a leader that lacks the parent waits for it. Votes
+ * can overtake a large proposal, and nullifying the view would get an honest leader skipped (VIEW-8).
  */
 function lead(draft: Draft): void {
   const { state, context } = draft;
@@ -81,10 +81,7 @@ function lead(draft: Draft): void {
   const { build, own } = recordOf(state, view);
   if (build !== "none" || own.notarize !== undefined || own.nullify) return;
   const base = baseFor(state, view);
-  if (base.status === "missing") {
-    castNullify(draft, view);
-    return;
-  }
+  if (base.status === "missing") return;
   const { parent, parentView } = base;
   updateView(draft, view, { build: "asked" });
   if (isHandoverOf(context, parent)) castProposal(draft, view, parent, parentView);

@@ -4,7 +4,7 @@ import type { Answer, Question, ViewAnswer } from "../chain/question.ts";
 import { answerView } from "../consensus/answer.ts";
 import { createContext, DEFAULT_TUNING, type Context, type Tuning } from "../consensus/context.ts";
 import { holdersOf } from "../consensus/holders.ts";
-import type { Anchor, Event } from "../consensus/input.ts";
+import type { Anchor, Event, Timer } from "../consensus/input.ts";
 import { leaderOf } from "../consensus/leader.ts";
 import type { Finalized, Output, ReportFork, SetTimer, FetchRequest } from "../consensus/output.ts";
 import { shouldSkipLeader } from "../consensus/pacemaker.ts";
@@ -33,7 +33,6 @@ import * as Vote from "../protocol/Vote.ts";
 import { assert, unreachable } from "../runtime/assert.ts";
 import type { CancelTimer, Clock } from "../runtime/clock.ts";
 import { toError } from "../runtime/errors.ts";
-import { keepNewest } from "../runtime/keepNewest.ts";
 import type { Logger } from "../runtime/logger.ts";
 import type { Signer } from "../signer/signer.ts";
 import { NEAR_BLOCKS } from "../sync/catchUp.ts";
@@ -45,9 +44,10 @@ import { ProposalChecks } from "./inbox/proposalChecks.ts";
 import { verifyConflict, verifyVotes, type SignatureCheckPorts } from "./inbox/signatureChecks.ts";
 import { updatePeers, type Members } from "./members.ts";
 import { Indexer } from "./indexer.ts";
+import { Certificates } from "./outbox/certificates.ts";
 import type { Forwarding, Leader } from "./outbox/forwarding.ts";
 import { Votes } from "./outbox/votes.ts";
-import { PayloadKeeper } from "./payloads.ts";
+import { inlineBytesMax, PayloadKeeper } from "./payloads.ts";
 import type { VoteLog } from "./voteLog.ts";
 
 /** Why an epoch ended for this member. */
@@ -146,14 +146,14 @@ export class RunningEpoch {
   readonly #checks: ProposalChecks;
   readonly #inbox: Inbox;
   readonly #votes: Votes;
+  readonly #certificates: Certificates;
   readonly #builder: Builder;
   readonly #signatures: SignatureCheckPorts;
-  readonly #timers = new Set<CancelTimer>();
+  /** Consensus ignores the timers of past views, so only the newest of each kind is kept. */
+  readonly #timers = new Map<Timer["kind"], CancelTimer>();
   readonly #inputs: Event[] = [];
   /** Fetches in flight, keyed by `keyOf`. */
   readonly #searches = new Map<string, AbortController>();
-  /** The leaders of upcoming views, cached because each election costs a hash. */
-  readonly #leaders = new Map<bigint, number>();
   readonly #stopped = new AbortController();
   #state: State;
   #isStepping = false;
@@ -189,7 +189,7 @@ export class RunningEpoch {
     });
     this.#inbox = new Inbox({
       ...{ members, domain, bls, mesh, payloads, context, state: current, feed },
-      ...{ inlineBytesMax: config.inlinePayloadBytesMax, signed: ports.signed, late: ports.late },
+      ...{ inlineBytesMax: inlineBytesMax(config, this.members), signed: ports.signed, late: ports.late },
       proposed: () => {
         forwarding.proposed();
         this.#builder.proposed();
@@ -197,8 +197,9 @@ export class RunningEpoch {
     });
     const isRunning = (): boolean => this.#isRunning;
     this.#votes = new Votes({
-      ...{ clock, logger, members, signer, voteLog, mesh, payloads, isRunning, state: current, feed, fail },
+      ...{ clock, logger, members, signer, voteLog, mesh, payloads, isRunning, feed, fail },
     });
+    this.#certificates = new Certificates({ clock, deltaMs: config.deltaMs, members, mesh, state: current });
     this.#builder = new Builder({
       ...{ clock, l1, config, members, mempool, leases, budget, payloads, state: current, feed },
       knowsAllPayloads: () => this.#unknown === 0,
@@ -211,7 +212,7 @@ export class RunningEpoch {
     const { clock, chain, config, mempool } = this.#ports;
     return new PayloadKeeper(
       {
-        ...{ clock, chain, failed, limits: config.limits, inlineBytesMax: config.inlinePayloadBytesMax },
+        ...{ clock, chain, failed, limits: config.limits, inlineBytesMax: inlineBytesMax(config, this.members) },
         hashOf: (envelope) => Mempool.hashOf(mempool, envelope),
         search: (block, take, signal) => {
           this.#searchPayload(block, take, signal);
@@ -254,7 +255,6 @@ export class RunningEpoch {
   get sizes(): Readonly<Record<string, number>> {
     return {
       inputs: this.#inputs.length,
-      timers: this.#timers.size,
       heldBlocks: this.#payloads.heldBlocks,
       pendingChecks: this.#checks.pendingChecks,
       views: this.#state.views.size,
@@ -306,7 +306,8 @@ export class RunningEpoch {
   async close(): Promise<void> {
     this.#end = undefined;
     this.#stopped.abort();
-    for (const cancel of this.#timers) cancel();
+    this.#certificates.flush();
+    for (const cancel of this.#timers.values()) cancel();
     for (const search of this.#searches.values()) search.abort();
     this.#payloads.close();
     this.#checks.close();
@@ -399,10 +400,12 @@ export class RunningEpoch {
         this.#votes.sign(output.vote);
         return;
       case "propose":
+        // NOTAR-7: a member that still lacks the parent's certificate would otherwise have to ask for it.
+        this.#certificates.flush();
         this.#votes.propose(output);
         return;
       case "broadcast-certificate":
-        this.#votes.broadcastCertificate(output.certificate);
+        this.#certificates.broadcast(output.certificate);
         return;
       case "set-timer":
         this.#setTimer(output);
@@ -429,6 +432,7 @@ export class RunningEpoch {
         this.#finalized(output);
         return;
       case "epoch-ended":
+        this.#certificates.flush();
         void this.#storing.then(() => this.#end?.("handover"));
         return;
       case "enter-view":
@@ -452,11 +456,11 @@ export class RunningEpoch {
   }
 
   #setTimer({ timer, delayMs }: SetTimer): void {
+    this.#timers.get(timer.kind)?.();
     const cancel = this.#ports.clock.setTimer(delayMs, () => {
-      this.#timers.delete(cancel);
       this.#feed({ type: "timer", timer });
     });
-    this.#timers.add(cancel);
+    this.#timers.set(timer.kind, cancel);
   }
 
   /** Removes the transactions of final blocks from the pool, and stores the blocks in order. */
@@ -492,6 +496,7 @@ export class RunningEpoch {
     this.#indexer.read();
     if (unopened.length > 0) await remember(unopened);
     this.#unknown -= unopened.length;
+    if (unopened.length > 0) this.wake();
     await voteLog.stored(output.certificate.vote.epoch, output.certificate.vote.view);
     // SIGN-6: only a recent block shows which epoch is the current one.
     const { timestamp, epoch } = output.headers.at(-1) ?? { timestamp: 0n, epoch: this.members.epoch };
@@ -580,12 +585,11 @@ export class RunningEpoch {
     const isProposed = recordOf(state, state.view).proposals.length > 0;
     const first = isProposed ? state.view + 1n : state.view;
     const leaders = new Map<number, Leader>();
-    for (let view: bigint = first; view < first + BigInt(VIEWS_AHEAD); view++) {
-      const seat = this.#leaders.get(view) ?? leaderOf(this.#context, View(view));
-      this.#leaders.set(view, seat);
+    const end = first + BigInt(VIEWS_AHEAD);
+    for (let view: bigint = first; view < end && leaders.size < this.members.peers.length; view++) {
+      const seat = leaderOf(this.#context, View(view));
       if (!leaders.has(seat) && !shouldSkipLeader(this.#context, state, nowMs, seat)) leaders.set(seat, { seat, view });
     }
-    keepNewest(this.#leaders, 2 * VIEWS_AHEAD);
     return [...leaders.values()];
   }
 }

@@ -13,7 +13,7 @@ import {
   type ShardSet,
 } from "../dispersal/dispersal.ts";
 import { shardsOfSeat } from "../dispersal/shardLayout.ts";
-import type { BlockLimits } from "../protocol/ClusterConfig.ts";
+import type { BlockLimits, ClusterConfig } from "../protocol/ClusterConfig.ts";
 import * as Header from "../protocol/Header.ts";
 import { EMPTY_NAMESPACES } from "../protocol/NamespaceTable.ts";
 import type { KnownHash } from "../protocol/Payload.ts";
@@ -30,6 +30,14 @@ export const BLOCKS_MAX = 256;
 export const EARLY_SHARDS_PER_SEAT_MAX = 4;
 /** DA-7: if no new shard arrives for this long, the node requests the whole payload from other members. */
 export const SHARDS_PAUSE_MS = 50;
+
+/**
+ * LIMIT-3: the largest payload that a leader sends whole. Shards spare the leader's uplink, but cost everyone more
+ * messages and more work, so they pay off only when the copies would add up to a lot.
+ */
+export function inlineBytesMax({ inlineTotalBytesMax }: ClusterConfig, { peers }: Members): number {
+  return Math.floor(inlineTotalBytesMax / Math.max(1, peers.length - 1));
+}
 
 interface Held {
   readonly hash: Hash;

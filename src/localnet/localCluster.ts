@@ -30,7 +30,7 @@ export function localClusterConfig(
     maxAnchorLag: 30,
     l1Finality: { mode: "finalized" },
     voteWindow: 64,
-    inlinePayloadBytesMax: 4_096,
+    inlineTotalBytesMax: 768 * 1024,
     shards: [],
     limits: {
       // A rollup submits an entire block as one transaction.

@@ -61,8 +61,8 @@ const schema = z.strictObject({
   l1Finality: l1FinalitySchema,
   /** Votes are kept until this many later views are final. */
   voteWindow: positive,
-  /** Payloads up to this length are sent whole with the proposal. */
-  inlinePayloadBytesMax: z.int().nonnegative(),
+  /** A leader sends its payload whole if the copies for all other members add up to at most this many bytes. */
+  inlineTotalBytesMax: z.int().nonnegative(),
   /** The number of shards by committee size. The first entry with enough `members` applies. Without one, each member has one shard. */
   shards: z
     .array(z.strictObject({ members: positive.max(SEATS_MAX), shards: positive.max(SHARDS_LIMIT) }))
@@ -108,8 +108,8 @@ function relations(config: ClusterConfig): string[] {
       "limits.transactionsMax and limits.namespacesMax must be at least 2, or a handover has room only for its index",
     ],
     [
-      config.inlinePayloadBytesMax <= config.limits.payloadBytesMax,
-      "inlinePayloadBytesMax must not exceed limits.payloadBytesMax",
+      config.inlineTotalBytesMax <= config.limits.payloadBytesMax,
+      "inlineTotalBytesMax must not exceed limits.payloadBytesMax",
     ],
     [
       config.shards.every(({ members, shards }) => shards >= members && shards <= SHARDS_LIMIT + 1 - members),

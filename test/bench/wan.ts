@@ -53,7 +53,7 @@ function configFor(payloadBytes: number): ClusterConfig {
     emptyBlockDelayMs: 0,
     skipTimeoutMs: 5_000,
     timeoutMaxMs: 6_000,
-    inlinePayloadBytesMax: 4_096,
+    inlineTotalBytesMax: 768 * 1024,
     limits: {
       transactionBytesMax: 128 * 1024,
       transactionsMax: 10_000,

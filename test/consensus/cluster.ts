@@ -128,7 +128,7 @@ export function configOf(options: Options): ClusterConfig.ClusterConfig {
     maxAnchorLag: 10,
     l1Finality: { mode: "finalized" },
     voteWindow: options.voteWindow ?? 4,
-    inlinePayloadBytesMax: 0,
+    inlineTotalBytesMax: 0,
     shards: [],
     limits: { transactionBytesMax: 1_000, transactionsMax: 10, namespacesMax: 10, payloadBytesMax: 10_000 },
   });
@@ -328,8 +328,9 @@ function eventsOf(cluster: Cluster, node: Node, state: State, message: Message):
   switch (body.type) {
     case "proposal": {
       const { proposal } = body;
-      if (!isGood(Proposal.vote(proposal))) return [];
-      return ofEpoch(proposal.epoch, { type: "proposal", from, proposal: verified(proposal) });
+      const isVerified = sender !== proposal.leader || (state.views.get(proposal.view)?.proposals.length ?? 0) > 0;
+      if (isVerified && !isGood(Proposal.vote(proposal))) return [];
+      return ofEpoch(proposal.epoch, { type: "proposal", from, proposal, isVerified });
     }
     case "vote":
       if (body.vote.signer !== sender) return [];

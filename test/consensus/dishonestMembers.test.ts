@@ -70,9 +70,28 @@ describe("evidence under attack", () => {
     const leader = leaderOf(node.context, view(2));
     const garbage = child(node, 2, undefined, "garbage");
     giveVote(node, votes(node).notarize(2, garbage), leader, false);
-    const first = propose(node, 2, child(node, 2));
+    propose(node, 2, child(node, 2));
     const second = propose(node, 2, child(node, 2, undefined, "other"));
-    expect([...offences(first), ...offences(second)]).toContain("S1");
+    expect(offences(answer(node, second, true, true))).toEqual(["S1"]);
+  });
+
+  it("PROP-8: a proposal whose signature turns out to be invalid is not evidence", () => {
+    const node = follower();
+    propose(node, 2, child(node, 2));
+    const second = propose(node, 2, child(node, 2, undefined, "other"));
+    expect([...offences(second), ...offences(answer(node, second, true, false))]).toEqual([]);
+  });
+
+  it("PROP-8: the leader's signature is verified with the other votes", () => {
+    const node = follower();
+    const block = child(node, 2);
+    const leader = leaderOf(node.context, view(2));
+    propose(node, 2, block);
+    const others = [0, 1, 2, 3].filter((seat) => seat !== leader).slice(0, 2);
+    const outputs = others.flatMap((seat) => giveVote(node, votes(node).notarize(2, block), seat));
+    expect(ofType(outputs, "verify-votes")[0]?.votes).toContainEqual(
+      expect.objectContaining({ signer: leader, isVerified: false }),
+    );
   });
 });
 

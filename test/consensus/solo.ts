@@ -83,7 +83,8 @@ function historyThrough(node: Solo, header: Header.Header): History.History {
 }
 
 export function propose(node: Solo, at: number, header: Header.Header, parentView = 0): readonly Output[] {
-  return put(node, { type: "proposal", from: "peer", proposal: proposalOf(node, at, header, parentView) });
+  const isVerified = (node.state.views.get(view(at))?.proposals.length ?? 0) > 0;
+  return put(node, { type: "proposal", from: "peer", proposal: proposalOf(node, at, header, parentView), isVerified });
 }
 
 export function proposalOf(node: Solo, at: number, header: Header.Header, parentView = 0): Verified<Proposal.Proposal> {

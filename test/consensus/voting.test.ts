@@ -196,7 +196,7 @@ describe("voting in the step", () => {
     const second = child(node, 1, undefined, "other");
     propose(node, 1, first);
     const outputs = propose(node, 1, second);
-    expect(ofType(outputs, "report-evidence").map(({ offence }) => offence)).toEqual(["S1"]);
+    expect(ofType(outputs, "verify-conflict")).toHaveLength(1);
     expect(signed(passCheck(node, 1, second))).toEqual([]);
     expect(signed(passCheck(node, 1, first))).toEqual(["notarize 1"]);
     giveCertificate(node, votes(node).notarize(1, first));
@@ -271,16 +271,23 @@ describe("voting in the step", () => {
     expect(asked).toMatchObject({ view: 4n, parentView: 1n, parent: first, history: child(node, 4, first).history });
   });
 
-  it("PROP-2: a leader nullifies immediately if it has no parent to build on, or if the build fails", () => {
+  it("VIEW-7: a leader nullifies immediately if the build fails", () => {
     const node = firstLeader();
     expect(signed(put(node, { type: "build-failed", epoch: node.context.epoch, view: view(1) }))).toEqual([
       "nullify 1",
     ]);
-    const late = follower({}, 2);
-    const leadsThird = late.context.committee.members.findIndex(
-      (_, seat) => seat === proposalOf(late, 3, child(late, 3)).leader,
-    );
-    const leader = { ...late, context: { ...late.context, seat: leadsThird } };
-    expect(signed(giveCertificate(leader, votes(leader).nullify(2)))).toEqual(["nullify 3"]);
+  });
+
+  it("PROP-2: a leader that lacks its parent builds once it has it, and nullifies only when its timer runs out", () => {
+    const waiting = (): Solo => {
+      const late = follower({}, 2);
+      const leader = { ...late, context: { ...late.context, seat: proposalOf(late, 3, child(late, 3)).leader } };
+      const outputs = giveCertificate(leader, votes(leader).nullify(2));
+      expect([signed(outputs), ofType(outputs, "build")]).toEqual([[], []]);
+      return leader;
+    };
+    const lucky = waiting();
+    expect(ofType(giveCertificate(lucky, votes(lucky).nullify(1)), "build")).toMatchObject([{ view: 3n }]);
+    expect(signed(fire(waiting(), "leader", 3))).toEqual(["nullify 3"]);
   });
 });

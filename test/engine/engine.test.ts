@@ -87,7 +87,7 @@ describe("a running epoch", () => {
       const answer = { kind: "payloads", payloads: [{ block, payload: given }], missing: [] } as const;
       return hear({ type: "answer", number: numberOf(question), answer }, seatOf(to));
     };
-    const [asked] = await wait(SHARDS_PAUSE_MS);
+    const asked = (await wait(SHARDS_PAUSE_MS)).find(({ type }) => type === "question");
     const said = await give(
       expectPresent(asked, "a question").to,
       payload.map((byte) => byte ^ 1),

@@ -18,7 +18,7 @@ const VALID = {
   maxAnchorLag: 64,
   l1Finality: { mode: "finalized" },
   voteWindow: 10,
-  inlinePayloadBytesMax: 1024,
+  inlineTotalBytesMax: 1024,
   shards: [],
   limits: { transactionBytesMax: 1000, transactionsMax: 100, namespacesMax: 10, payloadBytesMax: 100_000 },
 } as const;
@@ -50,7 +50,7 @@ describe("ClusterConfig", () => {
     [{ timeoutMaxMs: 899 }, "timeoutMaxMs"],
     [{ skipTimeoutMs: 900 }, "skipTimeoutMs"],
     [{ limits: { ...VALID.limits, transactionBytesMax: 100_000 } }, "transactionBytesMax"],
-    [{ inlinePayloadBytesMax: 100_001 }, "inlinePayloadBytesMax"],
+    [{ inlineTotalBytesMax: 100_001 }, "inlineTotalBytesMax"],
     [{ shards: [{ members: 100, shards: 157 }] }, "256 - members"],
     [{ shards: [{ members: 10, shards: 9 }] }, "at least members"],
   ])("CONFIG-2: refuses the impossible relation %#", (change, words) => {

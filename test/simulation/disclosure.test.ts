@@ -35,14 +35,14 @@ const discloser: Behaviour = (tools) => (transport) =>
 describe("a leader that sends its block to only a quorum", () => {
   const cases = [
     ["NOTAR-6: does not stall the others, because the notarization carries the header", 0],
-    ["DA-11: does not stall the others, because members with the whole payload serve it", 512],
+    ["DA-11: does not stall the others, because members with the whole payload serve it", 512 * MEMBERS],
   ] as const;
-  for (const [title, inlinePayloadBytesMax] of cases) {
+  for (const [title, inlineTotalBytesMax] of cases) {
     it(title, { timeout: 120_000 }, async () => {
       const weights = [65_535n];
       const world = new World({
         seed: 1n,
-        config: quickConfig({ inlinePayloadBytesMax, epochLength: 1_000 }),
+        config: quickConfig({ inlineTotalBytesMax, epochLength: 1_000 }),
         validators: Array.from({ length: MEMBERS }, (_, seat) =>
           seat < CONSPIRATORS ? { weights, isHonest: false, tamper: discloser } : { weights, isHonest: true },
         ),

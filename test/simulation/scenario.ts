@@ -60,7 +60,7 @@ export async function runScenario(seed: bigint, options: ScenarioOptions = {}): 
   const { validators, twins, followers, notes, side } = fate < FORKED_SHARE ? forkingCast() : cast(chance);
   const isHasty = chance.fraction() < HASTY_SHARE;
   if (isHasty) notes.push("lowDelta");
-  const inlinePayloadBytesMax = chance.fraction() < 0.5 ? 0 : 512;
+  const inlineTotalBytesMax = chance.fraction() < 0.5 ? 0 : 2_048;
   const lags = validators.map(() => chance.fraction() * 3_000);
   const skews = validators.map(() => Math.round((chance.fraction() - 0.5) * 300));
   const world = new World({
@@ -69,7 +69,7 @@ export async function runScenario(seed: bigint, options: ScenarioOptions = {}): 
     twins,
     followers,
     config: quickConfig({
-      inlinePayloadBytesMax,
+      inlineTotalBytesMax,
       epochLength: 6 + below(chance, 20),
       ...(isHasty ? LOW_DELTA : {}),
     }),

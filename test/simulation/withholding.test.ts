@@ -51,7 +51,7 @@ const keepsPayloads: Behaviour = (tools) => (transport) =>
 function worldOf(tamper: Behaviour, honest: ValidatorPlan = { weights, isHonest: true }): World {
   const world = new World({
     seed: 1n,
-    config: quickConfig({ inlinePayloadBytesMax: 0, epochLength: 1_000 }),
+    config: quickConfig({ inlineTotalBytesMax: 0, epochLength: 1_000 }),
     validators: Array.from({ length: MEMBERS }, (_, seat) =>
       seat < CONSPIRATORS ? { weights, isHonest: false, tamper } : honest,
     ),

@@ -44,7 +44,7 @@ export function quickConfig(changes: Partial<ClusterConfig.ClusterConfig> = {}):
     maxAnchorLag: 30,
     l1Finality: { mode: "finalized" },
     voteWindow: 16,
-    inlinePayloadBytesMax: 512,
+    inlineTotalBytesMax: 1_536,
     shards: [],
     limits: { transactionBytesMax: 8_192, transactionsMax: 256, namespacesMax: 16, payloadBytesMax: 65_536 },
     ...changes,

@@ -1,6 +1,5 @@
 import * as Proposal from "../../protocol/Proposal.ts";
-import { persist, reject, updateView, type Draft } from "../draft.ts";
-import { reportContradiction } from "../evidence.ts";
+import { emit, persist, reject, updateView, type Draft } from "../draft.ts";
 import { holdHeader, isInReach } from "../finality.ts";
 import type { ProposalReceived } from "../input.ts";
 import { refuseProposal } from "../admission.ts";
@@ -9,11 +8,11 @@ import { PROPOSALS_MAX, recordOf } from "../state.ts";
 import { addVote, disputeVote, verifyAtQuorum } from "../votes.ts";
 
 /**
- * PROP-3: stores the leader's first proposal in a view, and one conflicting proposal as evidence. The vote in a
- * proposal is treated as verified.
+ * PROP-3: stores the leader's first proposal in a view, and one conflicting proposal as evidence. PROP-8: the
+ * leader's signature is verified with the other votes.
  */
 export function onProposal(draft: Draft, input: ProposalReceived): void {
-  const { proposal, from } = input;
+  const { proposal, from, isVerified } = input;
   const refusal = refuseProposal(draft.context, draft.state, proposal);
   if (refusal !== undefined) {
     reject(draft, from, refusal);
@@ -23,15 +22,16 @@ export function onProposal(draft: Draft, input: ProposalReceived): void {
   const { proposals } = recordOf(draft.state, view);
   const signed = Proposal.vote(proposal);
   hear(draft, leader);
-  // ACC-1: both proposals are already verified, so they become evidence regardless of the leader's vote slots and open
-  // disputes.
-  for (const other of proposals) reportContradiction(draft, Proposal.vote(other), signed);
+  // ACC-1: two proposals are checked as evidence regardless of the leader's vote slots and open disputes.
+  for (const other of proposals) {
+    emit(draft, { type: "verify-conflict", vote: signed, against: { type: "vote", vote: Proposal.vote(other) } });
+  }
   if (proposals.length < PROPOSALS_MAX) {
     updateView(draft, view, { proposals: [...proposals, proposal] });
     if (view > draft.state.anchorView) persist(draft, { type: "proposal", proposal }, false);
   }
   if (isInReach(draft.state, view, proposal.header)) holdHeader(draft, proposal.header);
-  const admission = addVote(draft, signed, true);
+  const admission = addVote(draft, signed, isVerified);
   if (proposals.length === 0) disputeVote(draft, signed);
   if (admission === "added") verifyAtQuorum(draft, signed.vote);
   draft.isDirty = true;

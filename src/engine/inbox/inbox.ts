@@ -3,7 +3,7 @@ import type { Context } from "../../consensus/context.ts";
 import type { Event } from "../../consensus/input.ts";
 import { refuseCertificate, refuseProposal, refuseVote } from "../../consensus/admission.ts";
 import { isFault, type Rejection } from "../../consensus/rejection.ts";
-import { headerOf, type State } from "../../consensus/state.ts";
+import { headerOf, recordOf, type State } from "../../consensus/state.ts";
 import type { Bls } from "../../crypto/bls.ts";
 import type { Body, EpochMessage, ProposalMessage, VoteMessage } from "../../mesh/message.ts";
 import type { Mesh } from "../../mesh/mesh.ts";
@@ -64,9 +64,7 @@ export class Inbox {
     for (const certificate of certificates) {
       if (certificate.vote.epoch === context.epoch) this.#onCertificate(from, certificate, header);
     }
-    if (proposal?.epoch === context.epoch) {
-      this.#onProposal(from, { type: "proposal", proposal, body: { kind: "none" } });
-    }
+    if (proposal?.epoch === context.epoch) this.#onFetchedProposal(from, proposal);
     if (header !== undefined) this.#ports.feed({ type: "headers", from, headers: [header] });
   }
 
@@ -104,22 +102,41 @@ export class Inbox {
    * LIMIT-3: only the leader may send its proposal unsolicited, and only the leader may attach a payload. An invalid
    * payload can therefore always be attributed.
    */
-  #onLeadersProposal(from: PeerId, message: ProposalMessage): void {
-    if (this.#ports.members.peers[message.proposal.leader] === from) this.#onProposal(from, message);
-    else this.#refuseOther(from, "proposal-of-another");
-  }
-
-  #onProposal(from: PeerId, { proposal, body }: ProposalMessage): void {
-    const { context, members, domain, payloads, state, feed, signed, proposed } = this.#ports;
+  #onLeadersProposal(from: PeerId, { proposal, body }: ProposalMessage): void {
+    const { context, members, mesh, state } = this.#ports;
+    if (members.peers[proposal.leader] !== from) {
+      this.#refuseOther(from, "proposal-of-another");
+      return;
+    }
     const rejection = refuseProposal(context, state(), proposal);
     if (rejection?.code === "duplicate") this.#takeBody(from, proposal, body);
     if (!this.#isWanted(from, rejection)) return;
+    // PROP-8: the connection shows who sent it, so the signature can wait until it is verified with the other votes.
+    const isFirst = recordOf(state(), proposal.view).proposals.length === 0;
+    if (isFirst || this.#verify(from, proposal)) this.#take(from, proposal, body, !isFirst);
+    else mesh.penalize(from, "invalid-signature", "proposal");
+  }
+
+  /** PROP-8: an invalid signature is not the sender's fault, because the sender may not have verified it. */
+  #onFetchedProposal(from: PeerId, proposal: Proposal.Proposal): void {
+    const { context, state } = this.#ports;
+    if (!this.#isWanted(from, refuseProposal(context, state(), proposal))) return;
+    if (this.#verify(from, proposal)) this.#take(from, proposal, { kind: "none" }, true);
+  }
+
+  #verify(from: PeerId, proposal: Proposal.Proposal): boolean {
+    const { members, domain, bls, signed } = this.#ports;
     const check = Proposal.check(proposal, members.committee, domain);
-    if (check === undefined || !this.#isSigned(from, check)) return;
+    if (check === undefined || !bls.verifyAggregate(check.keys, check.digest, check.signature)) return false;
     this.#guard(from, signed(Proposal.vote(proposal).vote, check.keys));
+    return true;
+  }
+
+  #take(from: PeerId, proposal: Proposal.Proposal, body: Body, isVerified: boolean): void {
+    const { payloads, feed, proposed } = this.#ports;
     payloads.learn(proposal.header, proposal.view);
     this.#takeBody(from, proposal, body);
-    feed({ type: "proposal", from, proposal: verified(proposal) });
+    feed({ type: "proposal", from, proposal, isVerified });
     proposed();
   }
 

@@ -1,10 +1,8 @@
 import { SELF, type Event } from "../../consensus/input.ts";
 import type { Propose } from "../../consensus/output.ts";
-import { headerOf, type State } from "../../consensus/state.ts";
 import type { Hash } from "../../crypto/hash.ts";
 import type { Body } from "../../mesh/message.ts";
 import type { Mesh } from "../../mesh/mesh.ts";
-import type * as Certificate from "../../protocol/Certificate.ts";
 import * as Header from "../../protocol/Header.ts";
 import * as Vote from "../../protocol/Vote.ts";
 import type { Clock } from "../../runtime/clock.ts";
@@ -29,14 +27,13 @@ export interface VotesPorts {
   readonly mesh: Pick<Mesh, "send" | "sendToAll">;
   readonly payloads: PayloadKeeper;
   readonly isRunning: () => boolean;
-  readonly state: () => State;
   readonly feed: (event: Event) => void;
   /** Called when the disk or the signer fails. */
   readonly fail: (error: unknown) => void;
 }
 
 /**
- * Sends this member's votes, proposals and certificates. Votes are signed in the order requested, and sent only once
+ * Sends this member's votes and proposals. Votes are signed in the order requested, and sent only once
  * the vote log is on disk (SAFE-1).
  */
 export class Votes {
@@ -147,13 +144,5 @@ export class Votes {
     }
     // DA-8: like every member, the leader sends its own shards with its vote.
     this.#broadcastVote(signed);
-  }
-
-  /** NOTAR-6: attaches the header, because a leader may have sent its block to only a quorum. */
-  broadcastCertificate(certificate: Certificate.Certificate): void {
-    const { mesh, members, state } = this.#ports;
-    const block = Vote.block(certificate.vote);
-    const header = block === undefined ? undefined : headerOf(state(), block);
-    mesh.sendToAll(members.peers, { type: "certificate", certificate, ...(header && { header }) });
   }
 }

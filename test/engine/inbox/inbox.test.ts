@@ -56,7 +56,7 @@ async function setUp(given = committee): Promise<SetUp> {
   };
   const inbox = new Inbox({
     ...{ members: own, domain, bls: fakeBls, payloads, context, state: () => state, feed },
-    inlineBytesMax: config.inlinePayloadBytesMax,
+    inlineBytesMax: config.inlineTotalBytesMax,
     mesh: {
       penalize: (_, offence, why) => penalties.push(`${offence}: ${why}`),
       blame: (_, error) => {
@@ -132,7 +132,7 @@ describe("proposals", () => {
 
   it("LIMIT-3: an oversized inline payload is ignored, and its sender is penalized", async () => {
     const { hear, payloads, penalties } = await setUp();
-    const long = proposedBlock(config.inlinePayloadBytesMax);
+    const long = proposedBlock(config.inlineTotalBytesMax);
     hear({ type: "proposal", proposal: long.proposal, body: { kind: "whole", payload: long.payload } }, LEADER);
     expect([payloads.holdsOwnShards(long.block), penalties]).toEqual([false, ["invalid-message: payload"]]);
   });
@@ -145,22 +145,34 @@ describe("proposals", () => {
     expect([events.length, payloads.holdsOwnShards(block), penalties]).toEqual([1, true, []]);
   });
 
-  it("PROP-3: with an invalid signature are penalized and discarded", async () => {
-    const { hear, payloads, events, penalties } = await setUp();
-    const forged = { ...proposal, signature: signedBy(OTHER, nullify).signature };
+  const forged = { ...proposal, signature: signedBy(OTHER, nullify).signature };
+
+  it("PROP-8: the leader's first is passed on unverified, but a second one must be signed", async () => {
+    const { hear, events, penalties } = await setUp();
     hear({ type: "proposal", proposal: forged, body: { kind: "whole", payload } }, LEADER);
-    expect([events, payloads.heldBlocks, penalties]).toEqual([[], 0, ["invalid-signature: aggregate"]]);
+    expect([events, penalties]).toMatchObject([[{ type: "proposal", isVerified: false }], []]);
+    const other = proposedBlock(101).proposal;
+    hear({ type: "proposal", proposal: { ...other, signature: forged.signature }, body: { kind: "none" } }, LEADER);
+    expect([events.length, penalties]).toEqual([1, ["invalid-signature: proposal"]]);
+    hear({ type: "proposal", proposal: other, body: { kind: "none" } }, LEADER);
+    expect(events[1]).toMatchObject({ type: "proposal", isVerified: true });
+  });
+
+  it("PROP-8: one in a response is discarded if its signature is invalid, without blaming the sender", async () => {
+    const { inbox, payloads, events, penalties } = await setUp();
+    inbox.takeView(peerOf(OTHER), { kind: "view", certificates: [], proposal: forged });
+    expect([events, payloads.heldBlocks, penalties]).toEqual([[], 0, []]);
   });
 });
 
 describe("certificates", () => {
   const [first = genesis, second = genesis] = chainOf(2);
 
-  it("SIGN-8: have their signers reported, like proposals", async () => {
-    const { hear, signed } = await setUp();
+  it("SIGN-8: have their signers reported, like fetched proposals", async () => {
+    const { hear, inbox, signed } = await setUp();
     const { proposal } = proposedBlock(100);
     hear({ type: "certificate", certificate: certify(nullify, [0, 1, 3]) }, OTHER);
-    hear({ type: "proposal", proposal, body: { kind: "none" } }, LEADER);
+    inbox.takeView(peerOf(OTHER), { kind: "view", certificates: [], proposal });
     expect(signed).toEqual([
       [nullify, [0, 1, 3]],
       [Vote.notarize(epoch, View(1n), Header.hash(proposal.header)), [LEADER]],

@@ -1,8 +1,6 @@
 import { describe, expect, it } from "vitest";
 
-import { createContext } from "../../../src/consensus/context.ts";
 import type { Event } from "../../../src/consensus/input.ts";
-import { initial } from "../../../src/consensus/state.ts";
 
 import { shardsFor } from "../../../src/dispersal/dispersal.ts";
 import { SIGNING_MAX, Votes } from "../../../src/engine/outbox/votes.ts";
@@ -11,16 +9,15 @@ import { openPayload } from "../../../src/mempool/openPayload.ts";
 import type { PeerId } from "../../../src/network/transport.ts";
 import * as Genesis from "../../../src/protocol/Genesis.ts";
 import * as Header from "../../../src/protocol/Header.ts";
-import * as History from "../../../src/protocol/History.ts";
-import { GENESIS_HEIGHT, View } from "../../../src/protocol/scalars.ts";
+import { View } from "../../../src/protocol/scalars.ts";
 import * as Vote from "../../../src/protocol/Vote.ts";
 import { expectPresent } from "../../../src/runtime/assert.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
 import { fakeBls } from "../../simulation/fakeBls.ts";
-import { committee, config, domain, epoch, membersFrom, peerOf, secrets } from "../support/fourMembers.ts";
+import { config, domain, epoch, membersFrom, peerOf, secrets } from "../support/fourMembers.ts";
 import { openPayloads, type OpenPayloads } from "../support/openPayloads.ts";
 import { plainSigner } from "../support/plainSigner.ts";
-import { certify, leaderIn, proposedBlock, type ProposedBlock } from "../support/signedChain.ts";
+import { leaderIn, proposedBlock, type ProposedBlock } from "../support/signedChain.ts";
 
 const SEAT = leaderIn(1n);
 const OTHERS = [0, 1, 2, 3].filter((seat) => seat !== SEAT);
@@ -39,13 +36,11 @@ interface SetUp extends OpenPayloads {
 async function setUp(inlineBytesMax = 0): Promise<SetUp> {
   const members = membersFrom(SEAT);
   const payloads = await openPayloads({ members, inlineBytesMax });
-  const context = createContext({ epoch, above: GENESIS_HEIGHT, committee, seat: SEAT, config });
-  const state = initial(context, { header: genesis, history: History.EMPTY, certificate: undefined });
   const [signed, sent, events, faults]: [Vote.Vote[], [PeerId, Message][], Event[], unknown[]] = [[], [], [], []];
   const world = { sync: () => Promise.resolve(), isRunning: true, refuses: false };
   const signer = plainSigner(fakeBls, expectPresent(secrets[SEAT], "a secret"), domain);
   const votes = new Votes({
-    ...{ clock: payloads.clock, logger: silentLogger, members, payloads: payloads.keeper, state: () => state },
+    ...{ clock: payloads.clock, logger: silentLogger, members, payloads: payloads.keeper },
     signer: {
       sign: async (vote) => {
         if (vote.kind !== "resume") signed.push(vote);
@@ -146,14 +141,6 @@ describe("Votes", () => {
     await votes.settled();
     expect(signed).toHaveLength(SIGNING_MAX);
   });
-
-  it("NOTAR-6: sends a certificate with its block's header", async () => {
-    const { votes, sent } = await setUp();
-    const certificate = certify(Vote.notarize(epoch, View(1n), Header.hash(genesis)), [0, 1, 2]);
-    votes.broadcastCertificate(certificate);
-    votes.broadcastCertificate(certify(nullify(1n), [0, 1, 2]));
-    expect(sent.map(([, message]) => "header" in message)).toEqual([true, true, true, false, false, false]);
-  });
 });
 
 describe("proposals", () => {
@@ -166,7 +153,7 @@ describe("proposals", () => {
   }
 
   it("DA-8: a small payload is sent whole, and votes for it carry no shards", async () => {
-    const set = await setUp(config.inlinePayloadBytesMax);
+    const set = await setUp(config.inlineTotalBytesMax);
     const built = proposedBlock(100);
     await propose(set, built);
     const { proposal, payload, block } = built;
@@ -176,7 +163,7 @@ describe("proposals", () => {
   });
 
   it("DA-8: for a large payload, each member gets its own shards, and the leader's arrive with its vote", async () => {
-    const set = await setUp(config.inlinePayloadBytesMax);
+    const set = await setUp(config.inlineTotalBytesMax);
     const built = proposedBlock(5_000);
     await propose(set, built);
     const { proposal, dispersal, block } = built;
@@ -192,7 +179,7 @@ describe("proposals", () => {
   });
 
   it("HAND-2: a re-proposed block needs no payload, because its voters have already certified it", async () => {
-    const set = await setUp(config.inlinePayloadBytesMax);
+    const set = await setUp(config.inlineTotalBytesMax);
     await propose(set, proposedBlock(100), 3n);
     expect(set.sent.map(([, message]) => message.type === "proposal" && message.body.kind)).toContain("none");
   });

@@ -39,7 +39,7 @@ export const config = ClusterConfig.parse({
   maxAnchorLag: 64,
   l1Finality: { mode: "depth", depth: 2 },
   voteWindow: 16,
-  inlinePayloadBytesMax: 1024,
+  inlineTotalBytesMax: 1024,
   shards: [],
   limits: { transactionBytesMax: 4096, transactionsMax: 1000, namespacesMax: 100, payloadBytesMax: 65_536 },
 });

@@ -1,9 +1,14 @@
 import { isInSecondHalf, intercept, type Behaviour } from "./behaviour.ts";
 
-/** Sends half of the committee its votes with an invalid signature (VOTE-3). */
+const spoiled = (signature: Uint8Array): Uint8Array => signature.map((byte) => byte ^ 1);
+
+/** Sends half of the committee its votes and proposals with an invalid signature (VOTE-3, PROP-8). */
 export const missigner: Behaviour = (tools) => (transport) =>
   intercept(tools, transport, (to, message) => {
-    if (message.type !== "vote" || !isInSecondHalf(to)) return [message];
-    const { signed } = message;
-    return [{ ...message, signed: { ...signed, signature: signed.signature.map((byte) => byte ^ 1) } }];
+    if (!isInSecondHalf(to)) return [message];
+    if (message.type === "proposal") {
+      return [{ ...message, proposal: { ...message.proposal, signature: spoiled(message.proposal.signature) } }];
+    }
+    if (message.type !== "vote") return [message];
+    return [{ ...message, signed: { ...message.signed, signature: spoiled(message.signed.signature) } }];
   });

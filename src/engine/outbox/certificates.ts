@@ -1,0 +1,79 @@
+import { headerOf, type State } from "../../consensus/state.ts";
+import type { Mesh } from "../../mesh/mesh.ts";
+import type { Certificate } from "../../protocol/Certificate.ts";
+import type * as Header from "../../protocol/Header.ts";
+import type { View } from "../../protocol/scalars.ts";
+import * as Vote from "../../protocol/Vote.ts";
+import type { CancelTimer, Clock } from "../../runtime/clock.ts";
+import type { Members } from "../members.ts";
+
+/** How long the certificate of a block may wait, as a share of Δ. */
+export const DELAY_SHARE = 1 / 4;
+/** If this many notarizations are waiting, they are sent early. */
+export const WAITING_MAX = 64;
+
+export interface CertificatesPorts {
+  readonly clock: Clock;
+  readonly deltaMs: number;
+  readonly members: Members;
+  readonly mesh: Pick<Mesh, "sendToAll">;
+  readonly state: () => State;
+}
+
+interface Outgoing {
+  readonly certificate: Certificate;
+  readonly header?: Header.Header;
+}
+
+/**
+ * NOTAR-7: forwards certificates to the other members. They almost always form their own from the same votes, so the
+ * certificate of a block waits a moment, and is dropped if a newer finalization replaces it in that time.
+ */
+export class Certificates {
+  readonly #ports: CertificatesPorts;
+  readonly #notarizations = new Map<View, Outgoing>();
+  #finalization: Outgoing | undefined;
+  #cancel: CancelTimer | undefined;
+
+  constructor(ports: CertificatesPorts) {
+    this.#ports = ports;
+  }
+
+  broadcast(certificate: Certificate): void {
+    const { clock, deltaMs, state } = this.#ports;
+    const { vote } = certificate;
+    const block = Vote.block(vote);
+    // NOTAR-6: a leader may have sent its block to only a quorum.
+    const header = block === undefined ? undefined : headerOf(state(), block);
+    const outgoing = { certificate, ...(header && { header }) };
+    if (vote.kind === "nullify") {
+      this.#send(outgoing);
+      return;
+    }
+    if (vote.view <= (this.#finalization?.certificate.vote.view ?? 0n)) return;
+    if (vote.kind === "notarize") this.#notarizations.set(vote.view, outgoing);
+    else {
+      this.#finalization = outgoing;
+      for (const view of this.#notarizations.keys()) if (view <= vote.view) this.#notarizations.delete(view);
+    }
+    this.#cancel ??= clock.setTimer(DELAY_SHARE * deltaMs, () => {
+      this.flush();
+    });
+    if (this.#notarizations.size >= WAITING_MAX) this.flush();
+  }
+
+  /** Sends everything that is waiting. Must be called when the epoch ends. */
+  flush(): void {
+    this.#cancel?.();
+    this.#cancel = undefined;
+    if (this.#finalization !== undefined) this.#send(this.#finalization);
+    for (const outgoing of this.#notarizations.values()) this.#send(outgoing);
+    this.#finalization = undefined;
+    this.#notarizations.clear();
+  }
+
+  #send(outgoing: Outgoing): void {
+    const { mesh, members } = this.#ports;
+    mesh.sendToAll(members.peers, { type: "certificate", ...outgoing });
+  }
+}
