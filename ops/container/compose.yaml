@@ -1,5 +1,6 @@
-# A validator, a relayer and its Redis on one machine. Configuration and secrets are in ./etc (mode 0600, owner 1000):
-# node.yaml (with keyDir: /etc/crema/keys), relayer.yaml, cluster.yaml, addresses.json, keys/, password, relayer.key.
+# A validator, a relayer and its Redis on one machine. Each sees only its own settings and secrets (mode 0600, owner 1000):
+#   ./etc/validator  node.yaml (with keyDir: /etc/crema/keys), cluster.yaml, addresses.json, keys/, password
+#   ./etc/relayer    relayer.yaml, addresses.json, relayer.key
 #   REDIS_PASSWORD=... podman-compose -f ops/container/compose.yaml up -d
 services:
   validator:
@@ -28,7 +29,7 @@ services:
     volumes:
       - validator:/var/lib/crema
       # Must be writable, because the signing record is stored next to the keys.
-      - ./etc:/etc/crema
+      - ./etc/validator:/etc/crema
     healthcheck: &health
       test: ["CMD", "node", "src/cli/main.ts", "health", "--live", "--data-dir", "/var/lib/crema"]
       interval: 30s
@@ -53,7 +54,7 @@ services:
       REDIS_URL: redis://:${REDIS_PASSWORD:?set a password}@redis:6379
     volumes:
       - relayer:/var/lib/crema
-      - ./etc:/etc/crema:ro
+      - ./etc/relayer:/etc/crema:ro
     healthcheck:
       <<: *health
       test:

@@ -93,6 +93,7 @@ const service = z.object({
   cap_drop: z.tuple([z.literal("ALL")]),
   security_opt: z.array(z.string()),
   environment: z.record(z.string(), z.string()).optional(),
+  volumes: z.array(z.string()),
 });
 
 describe("containers", () => {
@@ -118,6 +119,12 @@ describe("containers", () => {
       expect([name, existsSync(join(ROOT, file))]).toEqual([name, true]);
     }
     expect(services["redis"]?.command).toEqual(expect.arrayContaining(["--maxmemory-policy", "noeviction"]));
+    // A compromised relayer must not be able to read the voting key, and no secret may end up in a build layer.
+    const mounted = Object.values(services).flatMap(({ volumes }) => volumes.map((volume) => volume.split(":")[0]));
+    expect(mounted).toEqual(["validator", "./etc/validator", "relayer", "./etc/relayer", "redis"]);
+    expect(readFileSync(join(ROOT, "ops/container/Containerfile.dockerignore"), "utf8")).toMatch(
+      /^ops\/container\/etc$/m,
+    );
     expect(text).not.toMatch(/requirepass", "(?!\$\{REDIS_PASSWORD:\?)/);
   });
 });
