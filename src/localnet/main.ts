@@ -5,6 +5,7 @@ import { whole } from "../cli/options.ts";
 import { BLOCKS_MAX, VALIDATORS_MAX, VALIDATORS_MIN } from "./options.ts";
 import { findBinaries } from "./opStack/binaries.ts";
 import { runLocalNetwork } from "./run.ts";
+import { UNBONDING_SECONDS_MAX } from "./visitors.ts";
 
 interface Options {
   readonly blocks?: number;
@@ -57,7 +58,7 @@ const program = new Command("npm start --")
   )
   .option("--no-rollups", "do not run the demo rollups")
   .option("--no-join", "do not add another validator after startup")
-  .option("--unbonding <seconds>", "how long unstaking takes (without --blocks)", whole(1, TIMEOUT_SECONDS_MAX))
+  .option("--unbonding <seconds>", "how long unstaking takes (without --blocks)", whole(1, UNBONDING_SECONDS_MAX))
   .option("--l1-port <n>", "L1 port (default: a free port)", whole(1, PORT_MAX))
   .option("--api-port <n>", "API port of the first node; the others use the following ports", whole(1, PORT_MAX))
   .option(

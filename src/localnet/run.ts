@@ -208,7 +208,7 @@ async function runInteractively(scene: Scene, market: Market | undefined): Promi
   if (geth === undefined) {
     progress.note(describeFirstSteps(network));
     await attempt(async () => {
-      if (!network.isResumed || unbondingSeconds !== undefined) await welcomeVisitors(network, unbondingSeconds);
+      await welcomeVisitors(network, unbondingSeconds);
       const seconds = await stakeTableAt(network.book.stakeTable, network.l1.provider).UNBONDING();
       progress.note(`Unstaking takes ${String(seconds)} seconds here, and validators get rewards every few seconds.`);
     });

@@ -1,7 +1,8 @@
 import { join } from "node:path";
 
-import { HDNodeWallet, parseEther } from "ethers";
+import { getBytes, HDNodeWallet, hexlify, parseEther, toBeHex } from "ethers";
 
+import { readCompiled } from "../l1/contractCode.ts";
 import { developmentTokenAt, stakeTableAt } from "../l1/contracts.ts";
 import { sleep, systemClock } from "../runtime/clock.ts";
 import { mined } from "../cli/account.ts";
@@ -11,11 +12,12 @@ import { StartError } from "./options.ts";
 
 /** The default unbonding period of an interactive local network. */
 export const UNBONDING_SECONDS = 120;
+/** The longest period that a user can choose. The deployed one is longer. */
+export const UNBONDING_SECONDS_MAX = 86_400;
 const VISITOR_TOKENS = parseEther("10000");
 const REWARD_MS = 10_000;
 /** Each reward is the validator's stake divided by this, which is enough to be visible immediately. */
 const REWARD_DIVISOR = 50_000n;
-const WORD_DIGITS = 64;
 
 type Network = Pick<LocalNetwork, "book" | "l1" | "stakers">;
 
@@ -52,18 +54,24 @@ To try in another terminal, in this directory:
 `;
 }
 
-/** Prepares the staking demo by funding the development wallet and shortening the unbonding period. */
-export async function welcomeVisitors({ book, l1 }: Network, unbondingSeconds = UNBONDING_SECONDS): Promise<void> {
+/**
+ * Prepares the staking demo by funding the development wallet and shortening the unbonding period. An earlier run may have
+ * done either, so this looks at L1.
+ */
+export async function welcomeVisitors({ book, l1 }: Network, unbondingSeconds?: number): Promise<void> {
   const { provider } = l1;
-  await mined(developmentTokenAt(book.token, await provider.getSigner(0)).mint(VISITOR.address, VISITOR_TOKENS));
+  const token = developmentTokenAt(book.token, await provider.getSigner(0));
+  if ((await token.balanceOf(VISITOR.address)) === 0n) await mined(token.mint(VISITOR.address, VISITOR_TOKENS));
   const table = stakeTableAt(book.stakeTable, provider);
-  const wordOf = (value: bigint): string => value.toString(16).padStart(WORD_DIGITS, "0");
+  const present = Number(await table.UNBONDING());
+  const wanted = unbondingSeconds ?? (present > UNBONDING_SECONDS_MAX ? UNBONDING_SECONDS : present);
   // Patch the period in the bytecode, because the light client rejects anything under two weeks at deployment.
-  const code = await provider.getCode(book.stakeTable);
-  const changed = code.replaceAll(wordOf(await table.UNBONDING()), wordOf(BigInt(unbondingSeconds)));
-  await provider.send("anvil_setCode", [book.stakeTable, changed]);
-  if ((await table.UNBONDING()) !== BigInt(unbondingSeconds))
-    throw new StartError("could not shorten the unbonding period");
+  const code = getBytes(await provider.getCode(book.stakeTable));
+  for (const { start, length } of readCompiled("StakeTable").immutables["UNBONDING"] ?? []) {
+    code.set(getBytes(toBeHex(wanted, length)), start);
+  }
+  await provider.send("anvil_setCode", [book.stakeTable, hexlify(code)]);
+  if ((await table.UNBONDING()) !== BigInt(wanted)) throw new StartError("could not shorten the unbonding period");
 }
 
 /** Pays rewards, as rollups do once a day. */

@@ -1,18 +1,22 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
+import { parseEther } from "ethers";
 import { afterAll, describe, expect, it } from "vitest";
 
-import { createLayout } from "../../src/localnet/layout.ts";
-import { SHORT_EPOCH_BLOCKS } from "../../src/localnet/localCluster.ts";
-import { bringUp } from "../../src/localnet/network.ts";
+import { readAddressBook } from "../../src/l1/addressBook.ts";
+import { developmentTokenAt, lightClientAt } from "../../src/l1/contracts.ts";
+import { openChain } from "../../src/localnet/network.ts";
 import type { StartOptions } from "../../src/localnet/options.ts";
-import { createProcesses } from "../../src/localnet/processes.ts";
-import type { Progress } from "../../src/localnet/progress.ts";
 import { runLocalNetwork } from "../../src/localnet/run.ts";
-import { createScene, heightOf, until } from "../../src/localnet/scenario.ts";
+import { heightOf } from "../../src/localnet/scenario.ts";
+import { ROOT } from "../../src/localnet/tools.ts";
+import { VISITOR } from "../../src/localnet/visitors.ts";
 import { readNetworkFile } from "../../src/sdk/networkFile.ts";
+import { until } from "./testNetwork.ts";
 
 const dataDir = mkdtempSync(join(tmpdir(), "crema-network-"));
 afterAll(() => {
@@ -28,7 +32,6 @@ const OPTIONS: StartOptions = {
   timeoutSeconds: 280,
 };
 const TIMEOUT_MS = 300_000;
-const silent: Progress = { step: () => undefined, event: () => undefined, note: () => undefined };
 
 describe("the whole system on one machine", () => {
   it(
@@ -52,48 +55,44 @@ describe("the whole system on one machine", () => {
   );
 
   it(
-    "a restarted network keeps running through an L1 outage, and reconnects after L1 is killed",
+    "`npm start` continues that network, funds its visitors, outlasts an L1 outage, and restarts L1 after it is killed",
     async () => {
       const before = readNetworkFile(join(dataDir, "network.json"));
-      const processes = createProcesses();
-      const control = new AbortController();
-      const { signal } = control;
+      const book = readAddressBook(join(dataDir, "addresses.json"));
+      const child = spawn(process.execPath, [join(ROOT, "src/localnet/main.ts"), "--data", dataDir]);
+      const exited = once(child, "exit");
+      let output = "";
+      for (const stream of [child.stdout, child.stderr])
+        stream.on("data", (chunk: Buffer) => (output += String(chunk)));
+      const l1 = openChain(before.l1Url, book.chainId);
+      const posted = async (): Promise<bigint> => (await lightClientAt(book.lightClient, l1.provider).state()).height;
       try {
-        const network = await bringUp({
-          options: OPTIONS,
-          layout: createLayout(dataDir),
-          epochLength: SHORT_EPOCH_BLOCKS,
-          processes,
-          progress: silent,
-          signal,
-        });
+        await until("visitors are welcome", () => output.includes("try staking with its development wallet"));
         expect(readNetworkFile(join(dataDir, "network.json"))).toEqual(before);
-        const scene = await createScene({ network, processes, progress: silent, options: OPTIONS, signal });
-        const { chain, checkpoints, rollups } = scene;
-        expect(chain.height()).toBeGreaterThanOrEqual(12n);
-        const background = [...rollups.map((rollup) => rollup.run(signal)), chain.run(signal), checkpoints.run(signal)];
-        const failed = Promise.all(background).then(() => new Promise<never>(() => undefined));
-        const play = async (): Promise<void> => {
-          await until(scene, "a checkpoint is on L1", () => checkpoints.height() >= 1n);
-          network.l1Process.signal("SIGSTOP");
-          // A client cannot verify blocks without L1, so rely on the heights that the validators report.
-          const [{ apiUrl } = { apiUrl: "" }] = network.validators;
-          const stopped = await heightOf(apiUrl);
-          const knownOnL1 = checkpoints.height();
-          // Wait for more than an epoch, so that a handover happens during the outage.
-          await until(scene, "an epoch passes without L1", async () => (await heightOf(apiUrl)) >= stopped + 12n);
-          expect(checkpoints.height()).toBe(knownOnL1);
-          const reached = await heightOf(apiUrl);
-          await network.l1Process.kill();
-          network.l1Process.restart();
-          await until(scene, "the blocks finalized during the outage reach L1", () => checkpoints.height() >= reached);
-          expect(processes.unexpected).toEqual([]);
-        };
-        await Promise.race([play(), failed]);
+        expect(await posted()).toBeGreaterThan(0n);
+        // The first run had no visitors.
+        expect(await developmentTokenAt(book.token, l1.provider).balanceOf(VISITOR.address)).toBe(parseEther("10000"));
+        expect(output).toContain("Unstaking takes 120 seconds here");
+
+        const l1Group = -Number(/L1 is at \S+ \(process (\d+)\)/.exec(output)?.[1]);
+        process.kill(l1Group, "SIGSTOP");
+        // A client cannot verify blocks without L1, so rely on the heights that the validators report.
+        const [apiUrl = ""] = before.nodeUrls;
+        const stopped = await heightOf(apiUrl);
+        // Wait for more than an epoch, so that a handover happens during the outage.
+        await until("an epoch passes without L1", async () => (await heightOf(apiUrl)) >= stopped + 12n);
+        const reached = await heightOf(apiUrl);
+        process.kill(l1Group, "SIGKILL");
+        await until("the blocks finalized during the outage reach L1", async () => (await posted()) >= reached);
+        expect(output.match(/\S+ restarted/g)).toEqual(["l1 restarted"]);
+      } catch (error) {
+        throw new Error(`npm start printed:\n${output.slice(-5_000)}`, { cause: error });
       } finally {
-        control.abort();
-        await processes.stopAll();
+        l1.close();
+        child.kill("SIGINT");
+        await exited;
       }
+      expect(await exited).toEqual([0, null]);
     },
     TIMEOUT_MS,
   );

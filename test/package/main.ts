@@ -77,16 +77,23 @@ async function heightOf(node: number): Promise<number> {
 }
 
 /** Kills a validator of the local network, and runs the packaged command in its place. */
-async function runValidator(): Promise<void> {
+async function runValidator(supervisor: ChildProcess): Promise<void> {
   const config = join(data, "validator-4/node.json");
-  process.kill(Number.parseInt(run("pgrep", ["-f", `run --config ${config}`])), "SIGKILL");
-  const height = await heightOf(0);
-  const args = [command, "run", "--config", config];
-  const validator = spawn(process.execPath, args, { stdio: ["ignore", "ignore", "inherit"] });
+  // The supervisor would restart its own validator, which could take the ports or pass this step instead.
+  supervisor.kill("SIGSTOP");
   try {
-    await until(async () => (await heightOf(3)) > height + 5, validator);
+    // Kill the process group, which includes the validator's gateway.
+    process.kill(-Number.parseInt(run("pgrep", ["-f", `run --config ${config}`])), "SIGKILL");
+    const height = await heightOf(0);
+    const args = [command, "run", "--config", config];
+    const validator = spawn(process.execPath, args, { stdio: ["ignore", "ignore", "inherit"] });
+    try {
+      await until(async () => (await heightOf(3)) > height + 5, validator);
+    } finally {
+      await end(validator);
+    }
   } finally {
-    await end(validator);
+    supervisor.kill("SIGCONT");
   }
 }
 
@@ -159,7 +166,7 @@ try {
     run(oldestNode, [command, "stake", "delegate", ...l1, ...terms, "--yes"]);
   });
 
-  await step("the command runs a validator", runValidator);
+  await step("the command runs a validator", () => runValidator(network!));
 
   const chromium = findChromium();
   if (chromium === undefined) console.log("not tried in a browser: no chromium on PATH");
