@@ -14,7 +14,7 @@ import { parseEther, type Signer } from "ethers";
 
 import { L1_PATIENCE_MS, openWallet } from "../src/cli/account.ts";
 import { describeError } from "../src/cli/failure.ts";
-import { httpUrl, l1Address, wholeNumber } from "../src/cli/options.ts";
+import { httpUrl, l1Address, recipientAddress, wholeNumber } from "../src/cli/options.ts";
 import { busy, print } from "../src/cli/terminal.ts";
 import { readAddressBook, readRemoteBook } from "../src/l1/addressBook.ts";
 import { developmentTokenAt } from "../src/l1/contracts.ts";
@@ -225,7 +225,7 @@ addAccountOptions(addL1Options(program.command("run", { isDefault: true })))
   .action(deploy);
 addAccountOptions(addL1Options(program.command("mint")))
   .description("mints test tokens for an account, if the network has a development token")
-  .requiredOption("--recipient <address>", "account that receives the tokens", l1Address)
+  .requiredOption("--recipient <address>", "account that receives the tokens", recipientAddress)
   .requiredOption("--amount <tokens>", "number of whole tokens", wholeNumber)
   .action(mint);
 addL1Options(program.command("check"))

@@ -1,7 +1,7 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
-import { isAddress } from "ethers";
 
 import { flagName, type Sources, type Table } from "../config/configTable.ts";
+import { checksumOf } from "../l1/checksum.ts";
 
 /** Adds one option per setting of a table, and `--config` for the file. */
 export function addSettings(command: Command, table: Table): Command {
@@ -52,13 +52,23 @@ export function httpUrl(text: string): string {
   throw new InvalidArgumentError("expected a URL that starts with http:// or https://");
 }
 
-/** Parses an L1 address and verifies its EIP-55 checksum, which catches typos. */
+/** Parses an L1 address and verifies its EIP-55 checksum, if it has one. */
 export function l1Address(text: string): `0x${string}` {
-  if (!/^0x[0-9a-fA-F]{40}$/.test(text)) throw new InvalidArgumentError("expected 0x and 40 hexadecimal digits");
-  if (!isAddress(text)) {
+  const checksum = checksumOf(text);
+  if (checksum === "malformed") throw new InvalidArgumentError("expected 0x and 40 hexadecimal digits");
+  if (checksum === "wrong") {
     throw new InvalidArgumentError("the address checksum is invalid, so it contains a typo: copy it again");
   }
   return `0x${text.slice(2).toLowerCase()}`;
+}
+
+/** Parses an address that receives money or control. It must have a checksum, because a typo cannot be undone. */
+export function recipientAddress(text: string): `0x${string}` {
+  // Do not suggest the checksummed form: it would be valid even if the address has a typo.
+  if (checksumOf(text) !== "absent") return l1Address(text);
+  throw new InvalidArgumentError(
+    "the address has no checksum, so a typo would go unnoticed: copy it from its owner's wallet, with its mix of capital and small letters",
+  );
 }
 
 /** Parses an amount in whole tokens. A comma only separates thousands: `1,5` and `0,500` are rejected. */

@@ -2,13 +2,16 @@ import type { Command } from "commander";
 
 import type { ResumeRefusal } from "../api/nodeQueries.ts";
 import { AdminError, requestResumeSignature } from "../node/adminSocket.ts";
-import { print } from "./terminal.ts";
+import { confirm } from "./confirm.ts";
+import { addJsonOption, paragraphs, report, type ReportOptions } from "./report.ts";
+import { lineWidth, printNotice } from "./terminal.ts";
 
-interface Options {
+interface Options extends ReportOptions {
   readonly dataDir: string;
   readonly epoch: string;
   readonly block: string;
   readonly committee: string;
+  readonly yes?: boolean;
 }
 
 const REASONS: Readonly<Record<string, string>> = {
@@ -35,8 +38,7 @@ function describeRefusal({ code, ...details }: Readonly<Record<string, unknown>>
 /** `crema resume`: lets an operator vote to continue an expired or frozen chain. */
 export function addResume(program: Command): void {
   const resume = program.command("resume").description("resume the chain after L1's light client expired or froze");
-  resume
-    .command("sign")
+  addJsonOption(resume.command("sign"))
     .description("have the running node sign a resume; it will never vote in an earlier epoch again")
     .requiredOption("--data-dir <directory>", "data directory of the running node")
     .requiredOption("--epoch <number>", "the new epoch; must be higher than every epoch so far")
@@ -45,9 +47,25 @@ export function addResume(program: Command): void {
       "--committee <id>",
       "the committee that certifies it: newer than the installed one, with this validator as a member",
     )
-    .action(async ({ dataDir, epoch, block, committee }: Options) => {
-      const refusal = await requestResumeSignature(dataDir, { epoch, block, committee });
-      if (refusal !== null) throw new AdminError(`nothing was signed: ${describeRefusal(refusal)}`);
-      print(`signed for committee ${committee}: the chain continues after ${block} in epoch ${epoch}`);
-    });
+    .option("--yes", "do not ask for confirmation, for scripts")
+    .action(sign);
+}
+
+async function sign(options: Options): Promise<void> {
+  const { dataDir, epoch, block, committee } = options;
+  const terms = [
+    ["last block", `${block}. All later blocks are dropped`],
+    ["your validator", `will never vote in an epoch below ${epoch} again, or sign another block for this epoch`],
+    ["check first", "that the other operators sign the same epoch, block and committee"],
+  ] as const;
+  printNotice(
+    `\nResume the chain in epoch ${epoch}, with committee ${committee}\n\n${paragraphs(terms, lineWidth())}\n`,
+  );
+  if (options.yes !== true) await confirm(`resume in epoch ${epoch}`);
+  const refusal = await requestResumeSignature(dataDir, { epoch, block, committee });
+  if (refusal !== null) throw new AdminError(`nothing was signed: ${describeRefusal(refusal)}`);
+  report(options, {
+    text: `signed for committee ${committee}: the chain continues after ${block} in epoch ${epoch}`,
+    value: { epoch, block, committee },
+  });
 }

@@ -2,10 +2,10 @@ import type { Command } from "commander";
 
 import { allowResume, readSignerConfig, runSigner, SIGNER_PROCESS_FIELDS } from "../node/signerProcess.ts";
 import { addSettings, sourcesOf } from "./options.ts";
+import { addJsonOption, report, type ReportOptions } from "./report.ts";
 import { runUntilStopped } from "./service.ts";
-import { print } from "./terminal.ts";
 
-interface Resume {
+interface Resume extends ReportOptions {
   readonly keyDir: string;
   readonly epoch: string;
   readonly block: string;
@@ -20,15 +20,18 @@ export function addSigner(program: Command): void {
     const config = readSignerConfig(sourcesOf(options));
     await runUntilStopped("signer", config.logLevel, (logger, signal) => runSigner(config, logger, signal));
   });
-  signer
-    .command("allow-resume")
+  addJsonOption(signer.command("allow-resume"))
     .description("allow the signer to sign a resume; then run `crema resume sign` on the active node")
     .requiredOption("--key-dir <directory>", "key directory of the signer")
     .requiredOption("--epoch <number>", "the new epoch")
     .requiredOption("--block <hash>", "hash of the last block to keep")
     .requiredOption("--committee <id>", "the committee that certifies it")
-    .action(({ keyDir, epoch, block, committee }: Resume) => {
+    .action((options: Resume) => {
+      const { keyDir, epoch, block, committee } = options;
       allowResume(keyDir, { epoch, block, committee });
-      print(`the signer may now sign a resume after block ${block} in epoch ${epoch}`);
+      report(options, {
+        text: `the signer may now sign a resume after block ${block} in epoch ${epoch}`,
+        value: { epoch, block, committee },
+      });
     });
 }

@@ -5,9 +5,7 @@ import type * as ClusterConfig from "../protocol/ClusterConfig.ts";
 import * as Domain from "../protocol/Domain.ts";
 import type { Logger } from "../runtime/logger.ts";
 import type { AddressBook } from "./addressBook.ts";
-import { creationCode, isCodeOf } from "./contractCode.ts";
-import { lightClientAt, slasherAt, stakeTableAt } from "./contracts.ts";
-import { isStakeTable } from "./creations.ts";
+import { lightClientAt } from "./contracts.ts";
 import type { L1Client } from "./l1Client.ts";
 import { isL1Unavailable, L1WrongChainError } from "./l1Errors.ts";
 
@@ -46,68 +44,6 @@ export async function checkContracts(
     if (!isMissing && !isL1Unavailable(error)) throw error;
     logger.warn("L1 is not responding yet; skipping the contract check", { reason: error.message });
   }
-}
-
-/** An address book names contracts that do not belong to a Crema network. Nothing was signed for them. */
-export class ForeignContractsError extends Error {
-  override readonly name = "ForeignContractsError";
-  readonly problems: readonly string[];
-
-  constructor(problems: readonly string[]) {
-    super(`these are not the contracts of a Crema network, and could take your tokens: ${problems.join("; ")}`);
-    this.problems = problems;
-  }
-}
-
-/**
- * Throws `ForeignContractsError` unless an account can safely use these contracts. A forged address book can name
- * contracts that respond to every call as expected, but their code and creation cannot be forged. `known` is the
- * address of a stake table that the user trusts, regardless of its code.
- */
-export async function requireGenuineContracts(
-  { provider }: L1Client,
-  book: AddressBook,
-  known?: string,
-): Promise<void> {
-  const [stakeTable, slasher] = [stakeTableAt(book.stakeTable, provider), slasherAt(book.slasher, provider)];
-  const lightClient = lightClientAt(book.lightClient, provider);
-  const named = [
-    ["StakeTable", book.stakeTable],
-    ["Slasher", book.slasher],
-    ["L1LightClient", book.lightClient],
-  ] as const;
-  const codes = await Promise.all(
-    named.map(async ([name, address]) => ({ name, address, code: await provider.getCode(address) })),
-  );
-  const foreign = codes.flatMap(({ name, address, code }) => {
-    if (code === "0x") return [`there is no contract at ${address}`];
-    return book.stakeTable === known || isCodeOf(name, code)
-      ? []
-      : [`${address} is not the ${name} of this version of Crema`];
-  });
-  if (foreign.length > 0) throw new ForeignContractsError(foreign);
-  const [token, itsSlasher, slashes, judges, follows] = await Promise.all([
-    stakeTable.TOKEN(),
-    stakeTable.SLASHER(),
-    slasher.STAKE_TABLE(),
-    slasher.LIGHT_CLIENT(),
-    lightClient.STAKE_TABLE(),
-  ]);
-  const mismatches = [
-    ["the stake table's token", token, book.token],
-    ["the stake table's slasher", itsSlasher, book.slasher],
-    ["the slasher's stake table", slashes, book.stakeTable],
-    ["the slasher's light client", judges, book.lightClient],
-    ["the light client's stake table", follows, book.stakeTable],
-  ].flatMap(([what = "", found = "", expected = ""]) =>
-    found.toLowerCase() === expected ? [] : [`${what} is ${found}, not ${expected}`],
-  );
-  if (mismatches.length > 0) throw new ForeignContractsError(mismatches);
-  if (book.stakeTable === known) return;
-  if (await isStakeTable(provider, book, creationCode("StakeTable"))) return;
-  throw new ForeignContractsError([
-    `found no transaction since block ${String(book.deployedAtBlock)} that created ${book.stakeTable} with this version's code`,
-  ]);
 }
 
 /** After a reboot, the L1 node may not have reached the block with the contracts yet. */

@@ -54,19 +54,24 @@ export function yieldsOf([first, ...later]: readonly Payout[], validators: reado
 }
 
 export interface Due {
+  /** The most that the ticket pays. */
   readonly amount: bigint;
+  /** The least that it pays. Further slashes can raise a penalty until it is final. */
+  readonly least: bigint;
   readonly fromMs: number;
-  /** Whether a slash can still change the amount and the time. */
+  /** Whether the ticket waits for a penalty to be settled. */
   readonly isOpen: boolean;
 }
 
 /** How much a ticket pays, and when. If the validator was slashed in the meantime, the penalty has to be settled first. */
-export function dueOf(ticket: Ticket, validator: Validator | undefined, terms: Terms): Due {
+export function dueOf(ticket: Ticket, validator: Validator | undefined, terms: Terms, nowMs: number): Due {
   const { amount, unlockAtMs: fromMs, openedAtMs } = ticket;
   const slashedAtMs = validator?.slashedAtMs;
   const isHit = slashedAtMs !== undefined && openedAtMs <= slashedAtMs && slashedAtMs < fromMs;
-  if (validator === undefined || !isHit) return { amount, fromMs, isOpen: false };
-  const settledFromMs = Math.max(fromMs, slashedAtMs + terms.unbondingMs);
-  if (!validator.isSettled) return { amount, fromMs: settledFromMs, isOpen: true };
-  return { amount: amount - cut(amount, validator.penalty), fromMs, isOpen: false };
+  if (validator === undefined || !isHit) return { amount, least: amount, fromMs, isOpen: false };
+  const left = amount - cut(amount, validator.penalty);
+  if (validator.isSettled) return { amount: left, least: left, fromMs, isOpen: false };
+  const finalAtMs = slashedAtMs + terms.unbondingMs;
+  const least = nowMs >= finalAtMs ? left : amount - cut(amount, validator.penaltyWorstCase);
+  return { amount: left, least, fromMs: Math.max(fromMs, finalAtMs), isOpen: true };
 }

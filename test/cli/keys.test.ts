@@ -16,6 +16,7 @@ import { systemRandom } from "../../src/runtime/random.ts";
 import { openLocalKeys } from "../../src/signer/localKeys.ts";
 import { createValidatorKeys } from "../../src/signer/validatorKeys.ts";
 import { nodeFileSystem } from "../../src/storage/nodeFileSystem.ts";
+import { runCommand } from "../support/runCommand.ts";
 
 it("`crema keys export` leaves no empty file behind if the node is still running", async () => {
   const base = mkdtempSync(join(tmpdir(), "crema-keys-"));
@@ -43,4 +44,13 @@ it("`crema keys export` leaves no empty file behind if the node is still running
   await exportKeys();
   expect(existsSync(out)).toBe(true);
   rmSync(base, { recursive: true });
+});
+
+it("`crema signer allow-resume --json` prints what it has allowed", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "crema-keys-"));
+  const request = { epoch: "121", block: `0x${"ab".repeat(32)}`, committee: "40" };
+  const flags = Object.entries(request).flatMap(([name, value]) => [`--${name}`, value]);
+  const { stdout } = await runCommand(["signer", "allow-resume", "--key-dir", directory, ...flags, "--json"]);
+  expect(JSON.parse(stdout)).toEqual(request);
+  rmSync(directory, { recursive: true });
 });

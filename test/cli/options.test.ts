@@ -1,7 +1,9 @@
+import type { Command } from "commander";
 import { describe, expect, it } from "vitest";
 
 import { createToken } from "../../src/cli/format.ts";
-import { l1Address, percentage, tokenAmount } from "../../src/cli/options.ts";
+import { l1Address, recipientAddress, percentage, tokenAmount } from "../../src/cli/options.ts";
+import { createProgram } from "../../src/cli/program.ts";
 
 const ADDRESS = "0x90F79bf6EB2c4f870365E785982E1f101E93b906";
 
@@ -11,12 +13,30 @@ describe("addresses on the command line", () => {
     expect([l1Address(ADDRESS), l1Address(lowerCase)]).toEqual([lowerCase, lowerCase]);
   });
 
+  it("must have a checksum if they receive money or control", () => {
+    expect(recipientAddress(ADDRESS)).toBe(ADDRESS.toLowerCase());
+    for (const text of [ADDRESS.toLowerCase(), `0x${ADDRESS.slice(2).toUpperCase()}`]) {
+      expect(() => recipientAddress(text)).toThrow("has no checksum");
+    }
+  });
+
+  it.each([
+    ["stake", "transfer-ticket", "--recipient"],
+    ["validator", "offer", "--to"],
+    ["register", "sign", "--operator"],
+  ])("must have a checksum in %s %s %s", (group, name, flag) => {
+    const find = (parent: Command | undefined, wanted: string) =>
+      parent?.commands.find((each) => each.name() === wanted);
+    const option = find(find(createProgram(), group), name)?.options.find(({ long }) => long === flag);
+    expect(() => option?.parseArg?.(ADDRESS.toLowerCase(), "")).toThrow("has no checksum");
+  });
+
   it.each([
     ["a wrong digit", `${ADDRESS.slice(0, -1)}9`, "contains a typo"],
     ["a missing digit", ADDRESS.slice(0, -1), "40 hexadecimal digits"],
     ["no 0x", ADDRESS.slice(2), "40 hexadecimal digits"],
   ])("are refused with %s", (_title, text, sentence) => {
-    expect(() => l1Address(text)).toThrow(sentence);
+    for (const parse of [l1Address, recipientAddress]) expect(() => parse(text)).toThrow(sentence);
   });
 });
 

@@ -24,6 +24,7 @@ import {
   TRANSPORT_KEY_NAME,
 } from "../../src/signer/validatorKeys.ts";
 import { nodeFileSystem } from "../../src/storage/nodeFileSystem.ts";
+import { runCommand } from "../support/runCommand.ts";
 import { startTestNetwork, TIMEOUT_MS, until, type TestNetwork } from "./testNetwork.ts";
 
 const bls = await createNativeBls();
@@ -149,6 +150,24 @@ describe("keys of running validators", () => {
       const height = await heightOf(watched.apiUrl);
       await until("blocks go on", async () => (await heightOf(watched.apiUrl)) > height);
       expect(processes.unexpected).toEqual([]);
+    },
+    TIMEOUT_MS,
+  );
+
+  it(
+    "a validator votes again after its keys are exported and imported elsewhere",
+    async () => {
+      const { layout, validators } = network;
+      const validator = expectPresent(validators[1], "a validator");
+      const settings = JSON.parse(readFileSync(validator.configFile, "utf8")) as Record<string, unknown>;
+      const [file, keyDir] = [join(layout.dataDir, "validator.json"), join(layout.dataDir, "moved-keys")];
+      const common = ["--key-password-file", String(settings["keyPasswordFile"]), "--cluster-file", layout.clusterFile];
+      await validator.process?.stop();
+      await runCommand(["keys", "export", "--key-dir", String(settings["keyDir"]), ...common, "--out", file]);
+      await runCommand(["keys", "import", "--key-dir", keyDir, ...common, "--in", file]);
+      writeFileSync(validator.configFile, JSON.stringify({ ...settings, keyDir }));
+      await network.startValidator(validator);
+      await until("it votes again", async () => (await signatures(validator)) > 5);
     },
     TIMEOUT_MS,
   );

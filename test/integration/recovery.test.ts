@@ -6,11 +6,12 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Archive } from "../../src/gateway/archive.ts";
 import { lightClientAt } from "../../src/l1/contracts.ts";
 import * as Views from "../../src/api/views.ts";
-import { requestHealth, requestResumeSignature } from "../../src/node/adminSocket.ts";
+import { requestHealth } from "../../src/node/adminSocket.ts";
 import { INDEX_FILE } from "../../src/node/openStorage.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import { sleep, systemClock } from "../../src/runtime/clock.ts";
 import { gatewayPid } from "../support/gatewayPid.ts";
+import { runCommand } from "../support/runCommand.ts";
 import { startTestNetwork, TIMEOUT_MS, until, type TestNetwork } from "./testNetwork.ts";
 
 const DAY_SECONDS = 86_400;
@@ -100,9 +101,15 @@ describe("a network recovers", { timeout: TIMEOUT_MS }, () => {
     const answer = await fetch(`${first}/v1/blocks/${lowest.toString()}`);
     const block = Views.block.parse(await answer.json()).hash;
     const request = { epoch: (epoch + 2n).toString(), block, committee: committee.toString() };
+    const flags = Object.entries(request).flatMap(([name, value]) => [`--${name}`, value]);
     for (const { name } of validators.slice(0, 3)) {
+      const sign = ["resume", "sign", "--data-dir", layout.nodeDir(name), ...flags];
+      await expect(runCommand(sign)).rejects.toThrow("add --yes");
       // L1 finalizes the new committee some blocks later.
-      await until(`${name} signs`, async () => (await requestResumeSignature(layout.nodeDir(name), request)) === null);
+      await until(`${name} signs`, async () => {
+        expect(JSON.parse((await runCommand([...sign, "--yes", "--json"])).stdout)).toEqual(request);
+        return true;
+      });
     }
     await until("the relayer proposes the resume", async () => (await client.pendingResume()).epoch === epoch + 2n);
     await pass(4.1);

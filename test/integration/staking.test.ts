@@ -1,5 +1,6 @@
-import { spawnSync } from "node:child_process";
-import { chmodSync, writeFileSync } from "node:fs";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PassThrough } from "node:stream";
 
@@ -7,7 +8,6 @@ import { parseEther, Wallet } from "ethers";
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
 import { z } from "zod";
 
-import { createProgram } from "../../src/cli/program.ts";
 import { withAccount } from "../../src/cli/staking/connection.ts";
 import { pay } from "../../src/cli/staking/payment.ts";
 import { ROOT } from "../../src/localnet/tools.ts";
@@ -17,6 +17,7 @@ import { systemRandom } from "../../src/runtime/random.ts";
 import { createValidatorKeys } from "../../src/signer/validatorKeys.ts";
 import { nodeFileSystem } from "../../src/storage/nodeFileSystem.ts";
 import { startDeployedL1, type DeployedL1 } from "../l1/deployedL1.ts";
+import { runCommand as run, type Output } from "../support/runCommand.ts";
 
 const UNBONDING_SECONDS = 1_814_400;
 
@@ -36,30 +37,6 @@ const keyOf = (wallet: Wallet): readonly string[] => [
   "--account-key-file",
   file(`${wallet.address}.key`, `${wallet.privateKey}\n`),
 ];
-
-interface Output {
-  readonly stdout: string;
-  readonly stderr: string;
-}
-
-/** Runs a command in this process and returns its output. */
-async function run(args: readonly string[]): Promise<Output> {
-  const written = { stdout: "", stderr: "" };
-  const spies = (["stdout", "stderr"] as const).map((stream) =>
-    vi.spyOn(process[stream], "write").mockImplementation((text) => {
-      written[stream] += String(text);
-      return true;
-    }),
-  );
-  try {
-    await createProgram().parseAsync([...args], { from: "user" });
-    return written;
-  } catch (error) {
-    throw Object.assign(error as Error, { written });
-  } finally {
-    for (const spy of spies) spy.mockRestore();
-  }
-}
 
 /** Runs the command as a user of `wallet` who agrees to everything, and returns what it printed. */
 async function crema(wallet: Wallet, ...args: readonly string[]): Promise<string> {
@@ -157,7 +134,10 @@ describe("an operator using only the CLI", () => {
     expect(await crema(operator, "validator", "set-commission", ...id, "--commission", "3%")).toContain("is 3% as of");
     expect(await crema(operator, "validator", "set-commission", ...id, "--commission", "8%")).toContain("is 8% as of");
     const moved = await sign(operator, "/dns4/new.example/tcp/7000");
-    await crema(operator, "validator", "announce", ...id, "--registration", moved);
+    const announce = ["validator", "announce", ...id, "--registration", moved];
+    const { stderr } = await run([...announce, ...where(), ...keyOf(operator), "--yes"]);
+    const transportKey = String(parse(readFileSync(moved, "utf8"))["network"]).slice(2, 66);
+    expect(stderr).toMatch(new RegExp(`address +/dns4/new.example/tcp/7000\ntransport key +${transportKey}`));
     const profile = ["validator", "set-profile", ...id, "--name", "Old Ferry", "--website"];
     expect(await crema(operator, ...profile, "oldferry.example")).toContain('is called "Old Ferry"');
     await expect(crema(operator, ...profile, "https://oldferry.example")).rejects.toThrow("is not a domain name");
@@ -320,6 +300,36 @@ describe("a staker using only the CLI", () => {
     await provider.send("evm_mine", []);
   });
 
+  it("names a transaction whose broadcast got no response, and revokes it if it is an approval", async () => {
+    const { provider } = l1.client;
+    vi.spyOn(process.stderr, "write").mockReturnValue(true);
+    const [, accountKeyFile = ""] = keyOf(staker);
+    const sent = await provider.getTransactionCount(staker.address);
+    await provider.send("evm_setAutomine", [false]);
+    const realFetch = fetch;
+    let broadcasts = 0;
+    vi.spyOn(globalThis, "fetch").mockImplementation(async (url, init) => {
+      const response = await realFetch(url, init);
+      if (typeof init?.body !== "string" || !init.body.includes("eth_sendRawTransaction")) return response;
+      broadcasts += 1;
+      if (broadcasts === 1) throw new TypeError("fetch failed");
+      await provider.send("evm_mine", []);
+      return response;
+    });
+    const failure = await withAccount(
+      { addressBook: l1.layout.addressBook, l1Url: l1.url, accountKeyFile },
+      async (account) => {
+        const call = await account.table.delegate.populateTransaction(1, 5n, 1n);
+        return pay(account, call, { amount: 5n, gas: 0n }, { json: true });
+      },
+    ).catch((error: unknown) => error);
+    await provider.send("evm_setAutomine", [true]);
+    await provider.send("evm_mine", []);
+    expect(await allowance(staker)).toBe(0n);
+    const { transaction } = z.object({ name: z.literal("NotMinedError"), transaction: z.string() }).parse(failure);
+    expect(await provider.getTransaction(transaction)).toMatchObject({ nonce: sent });
+  });
+
   it("pays only genuine Crema contracts", async () => {
     const other = "0x00000000000000000000000000000000000000ff";
     const code = await l1.client.provider.getCode(l1.book.stakeTable);
@@ -371,13 +381,46 @@ describe("a network with a committee", () => {
     expect(await look("validator", "list", "--sort", "commission")).toMatch(/^validator +name +stake .*\n\d/);
   });
 
+  it.each(["SIGTERM", "SIGHUP"] as const)("revokes an approval after %s, even without a terminal", async (signal) => {
+    const { provider } = l1.client;
+    const sent = await provider.getTransactionCount(staker.address);
+    await provider.send("evm_setAutomine", [false]);
+    const args = ["stake", "reward", "--validator", "2", "--amount", "1", ...where(), ...keyOf(staker), "--yes"];
+    const child = spawn(process.execPath, [join(ROOT, "src/cli/main.ts"), ...args]);
+    const exited = once(child, "exit");
+    const untilSent = (count: number): Promise<void> =>
+      vi.waitFor(async () => {
+        expect(await provider.getTransactionCount(staker.address, "pending")).toBe(sent + count);
+      }, 30_000);
+    try {
+      await untilSent(1);
+      child.stderr.destroy();
+      child.kill(signal);
+      await untilSent(2);
+    } finally {
+      await provider.send("evm_setAutomine", [true]);
+      await provider.send("evm_mine", []);
+    }
+    expect(await exited).toEqual([1, null]);
+    expect(await allowance(staker)).toBe(0n);
+  });
+
   it("shows a slash until it is settled, and returns the remaining stake", async () => {
     const { provider } = l1.client;
     await provider.send("anvil_impersonateAccount", [l1.book.slasher]);
     await provider.send("anvil_setBalance", [l1.book.slasher, "0xde0b6b3a7640000"]);
     const { keyHash } = await table.validator(1);
     const slasher = stakeTableAt(l1.book.stakeTable, await provider.getSigner(l1.book.slasher));
+    const hit = parse(await crema(staker, "stake", "undelegate", "--validator", "1", "--amount", "100", "--json"));
     await (await slasher.slash(keyHash, operator.address)).wait();
+
+    // The penalty is at its cap, which is just over 10%.
+    const transfer = ["stake", "transfer-ticket", "--ticket", String(hit["ticket"]), "--recipient", operator.address];
+    expect(await crema(staker, ...transfer, "--dry-run", "--json")).toMatch(
+      /"you give away":"8\d[.\d]* DEVCREMA.*slashed/,
+    );
+    await crema(staker, ...transfer);
+    expect(await look("stake", "show", "--owner", operator.address)).toMatch(/ticket \d+ +8\d[.\d]* DEVCREMA.*SLASHED/);
 
     const show = ["stake", "show", "--owner", staker.address];
     expect(await look(...show)).toMatch(/SLASHED: slashed on .*, and loses \d+(\.\d+)?% of its stake/);

@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
 
 import { contractInterface } from "../../src/l1/contracts.ts";
-import { yieldsOf } from "../../src/l1/stakeRules.ts";
-import { PAID, type Validator } from "../../src/l1/staking.ts";
+import { dueOf, yieldsOf } from "../../src/l1/stakeRules.ts";
+import { PAID, type Terms, type Validator } from "../../src/l1/staking.ts";
 
 const WAD = 10n ** 18n;
 
@@ -13,6 +13,17 @@ function validator(id: number, change: Partial<Validator>): Validator {
     ...{ stake: 0n, hasSeat: true, commission: 0, ...change },
   };
 }
+
+it("a slashed ticket pays a range until the penalty is final", () => {
+  const ticket = { number: 1n, owner: "0x", id: 1, amount: 100n, openedAtMs: 0, unlockAtMs: 10 };
+  const slashed = validator(1, { slashedAtMs: 5, penalty: WAD / 10n, penaltyWorstCase: WAD / 2n });
+  const dueAt = (nowMs: number, change = {}) =>
+    dueOf(ticket, { ...slashed, ...change }, { unbondingMs: 10 } as Terms, nowMs);
+  expect(dueAt(14)).toEqual({ amount: 90n, least: 50n, fromMs: 15, isOpen: true });
+  expect(dueAt(15)).toEqual({ amount: 90n, least: 90n, fromMs: 15, isOpen: true });
+  expect(dueAt(15, { isSettled: true })).toMatchObject({ amount: 90n, least: 90n, isOpen: false });
+  expect(dueAt(14, { slashedAtMs: 10 })).toMatchObject({ amount: 100n, least: 100n, isOpen: false });
+});
 
 it("the yield is the total payout divided by the seated stake, less the commission", () => {
   const validators = [

@@ -3,8 +3,9 @@ import { isError, type BaseWallet, type Signer } from "ethers";
 
 import type { Hex } from "../../codec/hex.ts";
 import { readAddressBook, type AddressBook } from "../../l1/addressBook.ts";
-import { requireGenuineContracts } from "../../l1/contractCheck.ts";
+import { genuineCode } from "../../l1/contractCode.ts";
 import { developmentTokenAt, stakeTableAt, type DevelopmentToken, type StakeTable } from "../../l1/contracts.ts";
+import { requireGenuineContracts } from "../../l1/genuineContracts.ts";
 import { createL1Client, type L1Client } from "../../l1/l1Client.ts";
 import { staking } from "../../l1/staking.ts";
 import { systemClock } from "../../runtime/clock.ts";
@@ -97,7 +98,8 @@ export async function withAccount<T>(options: AccountOptions, work: (account: Ac
     if (stakeTable !== undefined && stakeTable !== book.stakeTable) {
       throw new OptionError(`the stake table of ${options.addressBook} is ${book.stakeTable}, not ${stakeTable}`);
     }
-    await busy("Checking the contracts", requireGenuineContracts(client, book, stakeTable), options);
+    const checking = requireGenuineContracts(client.provider, book, genuineCode(), stakeTable);
+    await busy("Checking the contracts", checking, options);
     const contracts = await contractsOf(options, client, book);
     if (key !== undefined) return work({ ...contracts, signer: key.connect(client.provider), address: key.address });
     return withBrowserWallet(options, contracts, work);

@@ -5,6 +5,7 @@ import { isRangeTooLarge } from "../../l1/l1Logs.ts";
 import { inRanges, RangeSize } from "../../l1/ranges.ts";
 import { span } from "../../runtime/span.ts";
 import { explained, TransactionError } from "../account.ts";
+import { BrowserWalletError } from "../browserWallet/error.ts";
 import { describeError } from "../failure.ts";
 import { parseRevert } from "../revert.ts";
 import { printNotice } from "../terminal.ts";
@@ -95,10 +96,16 @@ export async function pay(
     throw new TransactionError(`transaction ${receipt.hash} took no tokens from you`);
   } catch (error) {
     // If the approval is still pending or L1 is unreachable, assume that it takes effect.
-    const left = error instanceof NotMinedError ? allowed : await allowanceOf(spending).catch(() => allowed);
+    const left = mayBeMined(error) ? allowed : await allowanceOf(spending).catch(() => allowed);
     if (left > 0n) await revoke(account, waiting, error);
     throw error;
   }
+}
+
+function mayBeMined(error: unknown): boolean {
+  return (
+    error instanceof NotMinedError || (error instanceof BrowserWalletError && error.fault === "unknown-transaction")
+  );
 }
 
 function takesTokens({ book }: Account, { logs }: TransactionReceipt): boolean {

@@ -2,7 +2,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 
 import { Option, type Command } from "commander";
 
-import type { Hex } from "../../codec/hex.ts";
+import { fromHex, toHex, type Hex } from "../../codec/hex.ts";
+import { decodeNetworkField } from "../../network/networkField.ts";
 import { openBls } from "../../node/openBls.ts";
 import { readAddressBook } from "../../l1/addressBook.ts";
 import { ConfigError } from "../../config/configTable.ts";
@@ -10,7 +11,7 @@ import { readKeys } from "../../node/identity.ts";
 import { parseRegistrationFile, signRegistration, type RegistrationFile } from "../../node/registration.ts";
 import { messageOf } from "../../runtime/errors.ts";
 import { percent } from "../format.ts";
-import { l1Address, percentage } from "../options.ts";
+import { percentage, recipientAddress } from "../options.ts";
 import { addJsonOption, report, type ReportOptions } from "../report.ts";
 import { busy } from "../terminal.ts";
 import type { Account, AccountOptions } from "./connection.ts";
@@ -43,7 +44,7 @@ export function addRegister(program: Command): void {
     .description("sign a registration with the validator's keys; works offline")
     .requiredOption("--key-dir <directory>", "keys of the validator (crema keygen)")
     .requiredOption("--key-password-file <file>", "file whose first line is their password")
-    .requiredOption("--operator <address>", "L1 account that will register and manage the validator", l1Address)
+    .requiredOption("--operator <address>", "L1 account that will register and manage the validator", recipientAddress)
     .requiredOption("--address <multiaddr>", "where other nodes reach this validator, e.g. /dns4/v.example/tcp/7000")
     .requiredOption("--address-book <file>", "addresses of the contracts")
     .requiredOption("--out <file>", "registration to write")
@@ -91,6 +92,15 @@ export function readRegistration(path: string, { address, book }: Account): Regi
   return registration;
 }
 
+/** Describes where other nodes will look for the validator, and how they will recognize it. */
+export function networkTerms(network: Hex): Plan["terms"] {
+  const { address, transportKey } = decodeNetworkField(fromHex(network));
+  return [
+    ["address", address],
+    ["transport key", toHex(transportKey).slice(2)],
+  ];
+}
+
 function readText(path: string): string {
   try {
     return readFileSync(path, "utf8");
@@ -109,6 +119,7 @@ async function planRegistration(account: Account, options: SendOptions): Promise
     title: `Register a validator with a bond of ${bond}`,
     terms: [
       ["voting key", `${keyHash} (hash)`],
+      ...networkTerms(network),
       ["operator", `${address}: only this account can manage the validator, and gets the bond back`],
       [
         "commission",

@@ -1,14 +1,14 @@
 import type { Command } from "commander";
 import { getAddress } from "ethers";
 
-import { dueOf, isOpen } from "../../l1/stakeRules.ts";
+import { dueOf, isOpen, type Due } from "../../l1/stakeRules.ts";
 import { sharesFor, type Ticket } from "../../l1/staking.ts";
 import { TransactionError } from "../account.ts";
-import { iso, when } from "../format.ts";
-import { l1Address, OptionError, tokenAmount, whole } from "../options.ts";
+import { iso, when, type Token } from "../format.ts";
+import { l1Address, OptionError, recipientAddress, tokenAmount, whole } from "../options.ts";
 import { addL1Options, type Account, type AccountOptions, type Readable } from "./connection.ts";
 import { showStake } from "./stakeView.ts";
-import { commissionOf, validatorWithTerms, nameOf, now, riskOf, unbondingOf } from "./terms.ts";
+import { commissionOf, validatorWithTerms, nameOf, now, payoutOf, riskOf, unbondingOf } from "./terms.ts";
 import { addTransactionAction, type Plan } from "./transaction.ts";
 
 /** The share price may rise by 0.1% before the transaction is mined. */
@@ -54,8 +54,8 @@ export function addStake(program: Command): void {
   addTransactionAction(
     transfer.requiredOption(
       "--recipient <address>",
-      "the new owner; capital letters in the address are a checksum",
-      l1Address,
+      "the new owner; the address must have its checksum, a mix of capital and small letters",
+      recipientAddress,
     ),
     transferTicket,
   );
@@ -176,14 +176,18 @@ async function ticketOf({ stakes }: Readable, number: number): Promise<Ticket> {
   throw new TransactionError(`there is no ticket ${String(number)}, or it has already been paid`);
 }
 
+function slashTerms({ amount }: Ticket, due: Due, token: Token): Plan["terms"] {
+  return due.amount === amount ? [] : [["slashed", `it was originally worth ${token.show(amount)}`]];
+}
+
 async function withdraw(account: Account, options: TicketOptions): Promise<Plan> {
   const { table, token } = account;
   const found = await ticketOf(account, options.ticket);
   const { validator, terms } = await validatorWithTerms(account, found.id);
-  const due = dueOf(found, validator, terms);
+  const due = dueOf(found, validator, terms, now(terms));
   return {
     title: `Pay ticket ${String(options.ticket)}: ${token.show(due.amount)} to ${found.owner}`,
-    terms: due.amount === found.amount ? [] : [["slashed", `it was originally worth ${token.show(found.amount)}`]],
+    terms: slashTerms(found, due, token),
     call: await table.withdraw.populateTransaction(options.ticket),
     event: "Withdrawn",
     done: (event) => {
@@ -210,10 +214,13 @@ async function transferTicket(
       `${recipient} cannot receive the ticket: it is your own account or one of the network's contracts`,
     );
   }
+  const { validator, terms } = await validatorWithTerms(account, found.id);
+  const due = dueOf(found, validator, terms, now(terms));
   return {
     title: `Give ticket ${number} to ${recipient}`,
     terms: [
-      ["you give away", `${token.show(found.amount)}, payable from ${when(found.unlockAtMs)}`],
+      ["you give away", `${payoutOf(due, token)}, payable from ${when(due.fromMs)}`],
+      ...slashTerms(found, due, token),
       [
         "if it is wrong",
         "the ticket cannot be recovered. Compare the whole address with the one that its owner gave you",
@@ -224,7 +231,7 @@ async function transferTicket(
     event: "TicketTransferred",
     done: () => ({
       text: `Ticket ${number} now belongs to ${recipient}.`,
-      value: { ticket: options.ticket, owner: recipient, amount: token.plain(found.amount) },
+      value: { ticket: options.ticket, owner: recipient, amount: token.plain(due.amount) },
     }),
   };
 }

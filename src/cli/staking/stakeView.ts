@@ -5,7 +5,7 @@ import { ether, iso, when, type Token } from "../format.ts";
 import { report, table } from "../report.ts";
 import { busy } from "../terminal.ts";
 import { withL1, type L1Options, type Readable } from "./connection.ts";
-import { nameOf, now, slashOf } from "./terms.ts";
+import { nameOf, now, payoutOf, slashOf } from "./terms.ts";
 
 /** A billionth of the stake. */
 const DUST_DIVISOR = 1_000_000_000n;
@@ -25,10 +25,10 @@ export async function showStake(options: L1Options & { readonly owner: string })
           ...(slash === undefined ? [] : [`SLASHED: ${slash}`]),
         ].join("; "),
       ]),
-      ...tickets.map(({ ticket, validator, amount, fromMs, isOpen, isReady }): [string, string] => [
+      ...tickets.map(({ ticket, validator, amount, least, fromMs, isOpen, isReady, slash }): [string, string] => [
         `ticket ${String(ticket)}`,
         isOpen
-          ? `up to ${token.show(amount)} from validator ${String(validator)}, once its slash is settled, on ${when(fromMs)} at the earliest`
+          ? `${payoutOf({ least, amount }, token)} from validator ${String(validator)}, once its slash is settled, on ${when(fromMs)} at the earliest; SLASHED: ${slash ?? ""}`
           : `${token.show(amount)} from validator ${String(validator)}, ${isReady ? "payable now" : `payable from ${when(fromMs)}`}`,
       ]),
     ];
@@ -45,9 +45,11 @@ export async function showStake(options: L1Options & { readonly owner: string })
           rewards: token.plain(rewards),
           slash,
         })),
-        tickets: tickets.map(({ amount, fromMs, isOpen, ...ticket }) => ({
+        tickets: tickets.map(({ amount, least, fromMs, isOpen, slash = null, ...ticket }) => ({
           ...ticket,
           amount: token.plain(amount),
+          leastAmount: token.plain(least),
+          slash,
           payableFrom: iso(fromMs),
           isFinal: !isOpen,
         })),
@@ -82,9 +84,11 @@ async function read({ stakes: source }: Readable, owner: string) {
       };
     }),
     tickets: holdings.tickets.map((ticket) => {
-      const { amount, fromMs, isOpen } = dueOf(ticket, of(ticket.id), terms);
-      const isReady = !isOpen && fromMs <= now(terms);
-      return { ticket: Number(ticket.number), validator: ticket.id, amount, fromMs, isOpen, isReady };
+      const validator = of(ticket.id);
+      const due = dueOf(ticket, validator, terms, now(terms));
+      const isReady = !due.isOpen && due.fromMs <= now(terms);
+      const slash = due.isOpen && validator !== undefined ? slashOf(validator, terms) : undefined;
+      return { ticket: Number(ticket.number), validator: ticket.id, ...due, isReady, slash };
     }),
   };
 }

@@ -4,6 +4,7 @@ import {
   BaseWallet,
   isCallException,
   isError,
+  keccak256,
   type TransactionReceipt,
   type TransactionRequest,
   type TransactionResponse,
@@ -13,6 +14,8 @@ import { isL1Unavailable } from "../../l1/l1Errors.ts";
 import { systemClock } from "../../runtime/clock.ts";
 import { aborted } from "../../runtime/timeLimit.ts";
 import { explained, TransactionError } from "../account.ts";
+import { NotConfirmedError } from "../confirm.ts";
+import { describeError } from "../failure.ts";
 import type { ReportOptions } from "../report.ts";
 import { busy, printNotice } from "../terminal.ts";
 import type { Account } from "./connection.ts";
@@ -26,24 +29,18 @@ export interface Call {
 const LONG_MS = 60_000;
 const POLL_MS = 1_000;
 
-/** The user did not agree. */
-export class NotConfirmedError extends Error {
-  override readonly name = "NotConfirmedError";
-
-  constructor(advice: string) {
-    super(`nothing was sent: ${advice}`);
-  }
-}
-
-/** The user stopped waiting for a transaction, which may still be mined. */
+/** The outcome of a transaction is unknown. It may still be mined. */
 export class NotMinedError extends Error {
   override readonly name = "NotMinedError";
   readonly transaction: string;
 
-  constructor(transaction: string) {
-    super(
-      `transaction ${transaction} is still pending and cannot be recalled. Check its outcome before you run this again, or you may pay twice`,
-    );
+  /** Without a `cause`, the user stopped waiting. */
+  constructor(transaction: string, cause?: unknown) {
+    const state =
+      cause === undefined
+        ? "is still pending and cannot be recalled"
+        : `may go through despite this error: ${describeError(cause)}`;
+    super(`transaction ${transaction} ${state}. Check its outcome before you run this again, or you may pay twice`);
     this.transaction = transaction;
   }
 }
@@ -67,7 +64,11 @@ export async function submit(account: Account, call: Call, waiting: Waiting): Pr
   await explained(client.provider.call({ ...call, from: address }), token.exact);
   const request = signer instanceof BaseWallet ? await explained(priced(signer, call, waiting), token.exact) : call;
   if (waiting.stop?.aborted === true) throw new NotConfirmedError("you cancelled");
-  const sent = await explained(signed(account, signer.sendTransaction(request), waiting), token.exact);
+  const sending =
+    signer instanceof BaseWallet
+      ? broadcast(account, await signer.signTransaction(request))
+      : signed(account, signer.sendTransaction(request), waiting);
+  const sent = await explained(sending, token.exact);
   printNotice(`sent transaction ${sent.hash}`);
   const cancel = systemClock.setTimer(LONG_MS, () => {
     printNotice(
@@ -78,6 +79,17 @@ export async function submit(account: Account, call: Call, waiting: Waiting): Pr
     return await busy("Waiting for Ethereum", receiptOf(sent, waiting), waiting);
   } finally {
     cancel();
+  }
+}
+
+async function broadcast({ client }: Account, transaction: string): Promise<TransactionResponse> {
+  try {
+    return await client.provider.broadcastTransaction(transaction);
+  } catch (error) {
+    // The response may have been lost. If the request was then repeated, this very transaction may have used the nonce.
+    if (isL1Unavailable(error) || isError(error, "NONCE_EXPIRED"))
+      throw new NotMinedError(keccak256(transaction), error);
+    throw error;
   }
 }
 
@@ -115,7 +127,7 @@ async function receiptOf(sent: TransactionResponse, { stop }: Waiting): Promise<
       if (isCallException(error)) {
         throw new TransactionError(`transaction ${sent.hash} failed on Ethereum. You only paid its fee`);
       }
-      if (!isError(error, "TIMEOUT") && !isL1Unavailable(error)) throw error;
+      if (!isError(error, "TIMEOUT") && !isL1Unavailable(error)) throw new NotMinedError(sent.hash, error);
     }
     await setTimeout(POLL_MS, undefined, stop && { signal: stop }).catch(() => undefined);
   }

@@ -1,4 +1,4 @@
-import { cut, fullPenaltyFrom, highestPenalty } from "../../l1/stakeRules.ts";
+import { cut, fullPenaltyFrom, highestPenalty, type Due } from "../../l1/stakeRules.ts";
 import type { Terms, Validator } from "../../l1/staking.ts";
 import { systemClock } from "../../runtime/clock.ts";
 import { span } from "../../runtime/span.ts";
@@ -59,6 +59,11 @@ export function slashOf(validator: Validator, terms: Terms): string | undefined 
   }
   const range = least === most ? penalty(least) : `between ${penalty(least)} and ${penalty(most)}`;
   return `${since}, and loses ${range} of its stake. The penalty is final on ${when(finalAtMs)}; until then, its stake is frozen`;
+}
+
+/** Describes what a ticket pays. After a slash, this is a range until the penalty is final. */
+export function payoutOf({ least, amount }: Pick<Due, "least" | "amount">, token: Token): string {
+  return least === amount ? token.show(amount) : `between ${token.show(least)} and ${token.show(amount)}`;
 }
 
 /** `21 days`. */

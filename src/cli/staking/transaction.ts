@@ -2,16 +2,21 @@ import type { Command } from "commander";
 import { BaseWallet, formatEther, type Signature, type TransactionReceipt } from "ethers";
 
 import { contractInterface } from "../../l1/contracts.ts";
+import { systemClock, type CancelTimer } from "../../runtime/clock.ts";
 import { explained, TransactionError } from "../account.ts";
+import { confirm } from "../confirm.ts";
 import { ether } from "../format.ts";
 import { paragraphs, report, type Report } from "../report.ts";
-import { ask, busy, canAsk, printNotice, lineWidth } from "../terminal.ts";
+import { busy, printNotice, lineWidth } from "../terminal.ts";
 import { addAccountOptions, withAccount, type Account, type AccountOptions } from "./connection.ts";
 import { earlierPayment, pay, requireTokens } from "./payment.ts";
-import { NotConfirmedError, submit, type Call, type Fee } from "./submission.ts";
+import { submit, type Call, type Fee } from "./submission.ts";
 
 /** The gas that a transaction needs can change before it is mined. */
 const GAS_MARGIN_PERCENT = 125n;
+const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+/** Signals within this time count as one. Under npm, a Ctrl-C arrives twice: from the terminal, and forwarded. */
+const REPEAT_MS = 1_000;
 
 /** A transaction with the explanation that the user confirms. */
 export interface Plan {
@@ -65,7 +70,7 @@ async function execute(account: Account, options: AccountOptions, plan: Plan): P
   if (options.dryRun === true) {
     return { text: "nothing was sent", value: { dryRun: true, title, terms: Object.fromEntries(terms) } };
   }
-  if (options.yes !== true) await confirm(plan);
+  if (options.yes !== true) await confirm(plan.phrase);
   await requireUnchanged(account, checked);
   account.explain?.(title, terms);
   const receipt = await untilStopped((stop) => {
@@ -80,17 +85,25 @@ async function execute(account: Account, options: AccountOptions, plan: Plan): P
   };
 }
 
-/** The first Ctrl-C aborts the work, and a second one kills the process. */
+/** A signal aborts the work, which can then revoke an approval. A later Ctrl-C or SIGTERM kills the process. */
 async function untilStopped<T>(work: (stop: AbortSignal) => Promise<T>): Promise<T> {
   const control = new AbortController();
+  let cancel: CancelTimer | undefined;
   const stop = (): void => {
+    if (control.signal.aborted) return;
+    cancel = systemClock.setTimer(REPEAT_MS, () => process.off("SIGINT", stop).off("SIGTERM", stop));
     control.abort();
   };
-  process.once("SIGINT", stop);
+  // If the terminal is closed, a failed write must not crash the process before it has revoked an approval.
+  const ignore = (): void => undefined;
+  process.stderr.on("error", ignore);
+  for (const signal of SIGNALS) process.on(signal, stop);
   try {
     return await work(control.signal);
   } finally {
-    process.off("SIGINT", stop);
+    cancel?.();
+    process.stderr.off("error", ignore);
+    for (const signal of SIGNALS) process.off(signal, stop);
   }
 }
 
@@ -164,17 +177,6 @@ async function requireUnchanged({ client, address }: Account, { sent, priceMax }
   if ((newest?.baseFeePerGas ?? 0n) > priceMax) {
     throw new TransactionError("fees have risen above the quoted maximum, so nothing was sent: run this again");
   }
-}
-
-async function confirm({ phrase }: Plan): Promise<void> {
-  if (!canAsk()) {
-    throw new NotConfirmedError("there is no terminal to ask for confirmation, so add --yes if you agree");
-  }
-  const isAgreed =
-    phrase === undefined
-      ? /^y(es)?$/i.test(await ask("Sign and send it? [y/N] "))
-      : (await ask(`You cannot undo this. Type "${phrase}" to continue: `)) === phrase;
-  if (!isAgreed) throw new NotConfirmedError("you did not confirm");
 }
 
 function valuesOf({ book }: Account, { hash, logs }: TransactionReceipt, event: string): EventValues {

@@ -3,10 +3,10 @@ import { getAddress } from "ethers";
 
 import type { Hex } from "../../codec/hex.ts";
 import { percent, iso, when } from "../format.ts";
-import { l1Address, percentage, whole } from "../options.ts";
+import { percentage, recipientAddress, whole } from "../options.ts";
 import { addL1Options, type Account, type AccountOptions } from "./connection.ts";
 import { addProfile } from "./profile.ts";
-import { readRegistration } from "./register.ts";
+import { networkTerms, readRegistration } from "./register.ts";
 import { ID_MAX } from "./stake.ts";
 import { commissionOf, validatorWithTerms, nameOf, now, unbondingOf } from "./terms.ts";
 import { addTransactionAction, type Plan } from "./transaction.ts";
@@ -42,7 +42,7 @@ export function addValidator(program: Command): void {
   addTransactionAction(key, setKey);
   const offering = addValidatorOption(validator.command("offer"))
     .description("offer the validator to another L1 account, which has to accept it")
-    .requiredOption("--to <address>", "the new operator's account", l1Address);
+    .requiredOption("--to <address>", "the new operator's account", recipientAddress);
   addTransactionAction(offering, offer);
   const accepting = addValidatorOption(validator.command("accept"))
     .description("manage a validator that was offered to this account")
@@ -95,7 +95,10 @@ async function announce(account: Account, { validator: id, registration }: Regis
   const { network } = readRegistration(registration, account);
   return {
     title: `Announce the address and transport key of validator ${String(id)}`,
-    terms: [["takes effect", "once Ethereum has finalized this transaction, in about 15 minutes"]],
+    terms: [
+      ...networkTerms(network),
+      ["takes effect", "once Ethereum has finalized this transaction, in about 15 minutes"],
+    ],
     call: await account.table.announce.populateTransaction(id, network),
     event: "Announced",
     done: () => ({
@@ -152,6 +155,7 @@ async function accept(account: Account, { validator: id, registration }: Registr
   return {
     title: `Take over validator ${String(id)}`,
     terms: [
+      ...networkTerms(network),
       ["from now on", "this account manages it, and gets its commission and its bond"],
       [
         "you can lose",
