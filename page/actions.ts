@@ -39,14 +39,26 @@ export async function delegate(id: number, amount: bigint, showProgress: ShowPro
     const question = { method: "eth_signTypedData_v4", params: [from.address, approval.message] };
     permit = { deadline: approval.deadline, signed: String(await from.wallet.provider.request(question)) };
   }
-  const call = await remote.delegate(from.address, id, amount, permit);
-  await send(from, call, showProgress, approval.kind === "given" ? "" : "2 of 2: ");
+  try {
+    const call = await remote.delegate(from.address, id, amount, permit);
+    await send(from, call, showProgress, approval.kind === "given" ? "" : "2 of 2: ");
+  } catch (error) {
+    // If this fails too, the screen shows the allowance and a button to revoke it.
+    if (approval.kind === "call") await undoApproval(from, approval.before, showProgress).catch(() => undefined);
+    throw error;
+  }
+}
+
+async function undoApproval(from: Account, before: bigint, showProgress: ShowProgress): Promise<void> {
+  // The visitor may have switched to another chain in the meantime.
+  signer();
+  await send(from, await connection().remote.approve(from.address, before), showProgress, "Undoing the approval: ");
 }
 
 /** Revokes an unused approval. */
 export async function revokeApproval(showProgress: ShowProgress): Promise<void> {
   const from = signer();
-  await send(from, await connection().remote.revokeApproval(from.address), showProgress);
+  await send(from, await connection().remote.approve(from.address, 0n), showProgress);
 }
 
 export async function unstake(id: number, amount: bigint | "all", showProgress: ShowProgress): Promise<void> {

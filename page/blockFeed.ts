@@ -44,8 +44,11 @@ let last = NOTHING;
 export function useBlockFeed(isPaused = false): BlockFeed {
   const [feed, setNews] = useState<BlockFeed>(() => ({ ...last, nodeFailure: undefined, proofFailure: undefined }));
   last = feed;
+  // With reduced motion, the page starts paused, and must still load something to show.
+  const isChecked = feed.latest !== undefined || feed.proofFailure !== undefined;
+  const isHeld = isPaused && isChecked && feed.nodeFailure === undefined;
   useEffect(() => {
-    if (isPaused) return undefined;
+    if (isHeld) return undefined;
     const { remote } = connection();
     let isOver = false;
     let newest: bigint | undefined;
@@ -105,7 +108,7 @@ export function useBlockFeed(isPaused = false): BlockFeed {
       isOver = true;
       void remote.stopFollowing();
     };
-  }, [isPaused]);
+  }, [isHeld]);
   return feed;
 }
 

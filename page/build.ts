@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
  */
 
 const PAGE = dirname(fileURLToPath(import.meta.url));
-const SOURCES = [PAGE, join(PAGE, "..", "src"), join(PAGE, "..", "contracts", "compiled", "StakeTable.json")];
+const SOURCES = [PAGE, join(PAGE, "..", "src"), join(PAGE, "..", "contracts", "compiled")];
 const OUTPUT = join(PAGE, "dist");
 
 interface Page {
@@ -33,7 +33,7 @@ function changedAt(path: string): number {
 
 async function bundle(entry: string): Promise<string> {
   // Imported lazily, so that an up-to-date build exits quickly.
-  const [{ build }, { creationCode }] = await Promise.all([import("vite"), import("../src/l1/contractCode.ts")]);
+  const [{ build }, { genuineCode }] = await Promise.all([import("vite"), import("../src/l1/contractCode.ts")]);
   const result = await build({
     configFile: false,
     root: PAGE,
@@ -45,7 +45,7 @@ async function bundle(entry: string): Promise<string> {
         "@adraffy/ens-normalize": join(PAGE, "chain", "withoutNames.ts"),
       },
     },
-    define: { STAKE_TABLE_CODE: JSON.stringify(creationCode("StakeTable")) },
+    define: { GENUINE_CODE: JSON.stringify(genuineCode()) },
     oxc: { jsx: { runtime: "automatic", importSource: "preact" } },
     build: {
       write: false,

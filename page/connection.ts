@@ -1,3 +1,4 @@
+import type { Choices } from "./chain/network.ts";
 import type { Session } from "./chain/session.ts";
 import { startWorker, type AskWallet, type Remote } from "./remote.ts";
 
@@ -14,11 +15,15 @@ export class ConnectionError extends Error {
 }
 
 const NODE = "crema.node";
+const ADDRESS_BOOK = "crema.addressBook";
 const L1_URL = "crema.l1Url";
 const networkOf = (node: string): string => `crema.network.${node}`;
 const TIMEOUT_MS = 5_000;
 
-/** A served page uses the node that served it. A saved page asks the visitor for one. */
+/**
+ * A served page has to trust its node, which could have changed any part of it. A saved page asks the visitor for a node,
+ * the address book and an Ethereum endpoint, and trusts only the last two.
+ */
 export const isSaved = location.protocol === "file:";
 
 let current: Connection | undefined;
@@ -33,22 +38,34 @@ export function savedNode(): string | undefined {
   return isSaved ? (localStorage.getItem(NODE) ?? undefined) : location.origin;
 }
 
-/** Stores the endpoints for a saved page, and reloads it. */
-export function chooseNode(node: string, l1Url: string): void {
+/** What the visitor has entered in a saved page. */
+export function savedChoices(): Choices {
+  return { addressBook: localStorage.getItem(ADDRESS_BOOK) ?? "", l1Url: localStorage.getItem(L1_URL) ?? "" };
+}
+
+/** Stores the settings of a saved page, and reloads it. */
+export function chooseNode(node: string, { addressBook, l1Url }: Choices): void {
   localStorage.setItem(NODE, node.replace(/\/+$/, ""));
+  localStorage.setItem(ADDRESS_BOOK, addressBook);
   localStorage.setItem(L1_URL, l1Url);
+  location.reload();
+}
+
+/** Makes a saved page ask for its settings again. */
+export function forgetNode(): void {
+  localStorage.removeItem(NODE);
   location.reload();
 }
 
 export async function connect(node: string, askWallet: AskWallet): Promise<void> {
   const described = describeNetwork(node);
-  const l1Url = (isSaved ? localStorage.getItem(L1_URL) : null) ?? "";
   // Avoid an unhandled rejection: the promise may not be awaited until the worker has started.
   described.catch(() => undefined);
+  const choices = isSaved ? savedChoices() : undefined;
   // The worker inherits the page's security policy when it starts.
-  if (isSaved) allowOnly([node, l1Url === "" ? l1UrlIn(await described) : l1Url]);
+  if (choices !== undefined) allowOnly([node, choices.l1Url]);
   const remote = startWorker(await workerCode(), askWallet);
-  const network = await remote.open(node, await described, l1Url === "" ? undefined : l1Url);
+  const network = await remote.open(node, await described, choices);
   current = { node, network, remote };
 }
 
@@ -65,12 +82,6 @@ async function describeNetwork(node: string): Promise<string> {
     if (known !== null) return known;
     throw error instanceof ConnectionError ? error : new ConnectionError(`${node} isn’t responding`);
   }
-}
-
-function l1UrlIn(text: string): string {
-  const network: unknown = JSON.parse(text);
-  const isNamed = typeof network === "object" && network !== null && "l1Url" in network;
-  return isNamed ? String(network.l1Url) : "";
 }
 
 /** Restricts a saved page to these origins before anything else runs. A served page gets this policy from its node. */

@@ -1,7 +1,7 @@
 import { render, type JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 
-import { chooseNode, connect, isSaved, savedNode } from "./connection.ts";
+import { chooseNode, connect, connection, forgetNode, isSaved, savedChoices, savedNode } from "./connection.ts";
 import { EmptyState, Brand, Icon, Loading } from "./parts/basics.tsx";
 import { Notice } from "./parts/notice.tsx";
 import { Search } from "./parts/search.tsx";
@@ -63,6 +63,8 @@ function screenOf([name = "", first = "", second = ""]: readonly string[]): Scre
   }
 }
 
+const ADDRESS_BOOK_BYTES_MAX = 16_384;
+
 const TABS = [
   ["", "Network"],
   ["rollups", "Rollups"],
@@ -116,24 +118,39 @@ function App(): JSX.Element {
   );
 }
 
-/** Asks the visitor for a node, because a saved page does not know one. */
+/** Asks the visitor for a network and one of its nodes, because a saved page knows neither. */
 function NodeForm({ problem }: { readonly problem: string }): JSX.Element {
   const [node, setNode] = useState(savedNode() ?? "");
-  const [l1Url, setL1Url] = useState("");
+  const [l1Url, setL1Url] = useState(savedChoices().l1Url);
+  const [file, setFile] = useState<File>();
+  const kept = savedChoices().addressBook;
+  const choose = async (): Promise<void> => {
+    chooseNode(node, { l1Url, addressBook: (await file?.slice(0, ADDRESS_BOOK_BYTES_MAX).text()) ?? kept });
+  };
   return (
     <main class="wrap">
       <form
         class="form ask"
         onSubmit={(event) => {
           event.preventDefault();
-          chooseNode(node, l1Url);
+          void choose();
         }}
       >
         <h1>Connect to a Crema node</h1>
         <p class="soft gap">
-          Any node of the network will do. If you enter an Ethereum endpoint that you trust, you don’t have to trust the
-          node: this page checks what it says.
+          Any node of the network will do, because this page checks it against the address book and Ethereum. Get the
+          address book from the team that deployed the network, never from the node.
         </p>
+        <label for="book">Address book (addresses.json){kept !== "" && ", if you want to replace yours"}</label>
+        <input
+          id="book"
+          type="file"
+          accept=".json"
+          required={kept === ""}
+          onChange={(event) => {
+            setFile(event.currentTarget.files?.[0]);
+          }}
+        />
         <label for="node">Node URL</label>
         <input
           id="node"
@@ -145,7 +162,7 @@ function NodeForm({ problem }: { readonly problem: string }): JSX.Element {
             setNode(event.currentTarget.value);
           }}
         />
-        <label for="l1">Ethereum endpoint, if you have one</label>
+        <label for="l1">An Ethereum endpoint that you trust, or leave this empty to use your wallet</label>
         <input
           id="l1"
           type="url"
@@ -216,29 +233,42 @@ function Shell({ isConnected }: { readonly isConnected: boolean }): JSX.Element 
           {isConnected ? screen.show() : <Loading />}
         </div>
       </main>
-      <Footer />
+      {isConnected && <Footer />}
     </>
   );
 }
 
 function Footer(): JSX.Element {
+  const { chainId, stakeTable } = connection().network;
+  const contract = (
+    <>
+      the staking contract <span class="mono">{stakeTable}</span> on chain {chainId}
+    </>
+  );
   return (
     <footer class="foot">
       <div class="wrap">
-        <p>
-          <b>You don’t have to trust this node.</b> Your browser checks blocks and transactions against the committee
-          listed on Ethereum. Your stake is held there too, and only your wallet can unstake it.
-          {!isSaved && (
-            <>
-              {" "}
-              To guard against a forged page,{" "}
-              <a href="./" download="crema.html">
-                save this one
-              </a>{" "}
-              and compare its SHA-256 hash with the release.
-            </>
-          )}
-        </p>
+        {isSaved ? (
+          <>
+            <p>
+              <b>You don’t have to trust this node for proofs or staking.</b> Your address book names {contract}. Your
+              browser checks blocks and transactions against the committee listed there, through your own connection to
+              Ethereum. It can’t check the node’s other reports, such as confirmation times and uptime.
+            </p>
+            <button type="button" class="btn sm" onClick={forgetNode}>
+              Change node
+            </button>
+          </>
+        ) : (
+          <p>
+            <b>You’re trusting this node.</b> It sent you this page, and chose {contract}. Your browser checks blocks
+            and transactions against the committee listed there. To do without that trust,{" "}
+            <a href="./" download="crema.html">
+              save this page
+            </a>
+            , compare its SHA-256 hash with the release, and open it with the network’s address book.
+          </p>
+        )}
       </div>
     </footer>
   );

@@ -1,4 +1,5 @@
 import type { WorkerMethods, FromWorker, ToWorker } from "./chain/worker.ts";
+import type { Choices } from "./chain/network.ts";
 import type { Session } from "./chain/session.ts";
 import { Failure } from "./store.ts";
 
@@ -8,7 +9,7 @@ export type Remote = {
     ...args: Parameters<WorkerMethods[N]>
   ) => Promise<Awaited<ReturnType<WorkerMethods[N]>>>;
 } & {
-  open(node: string, text: string, l1Url: string | undefined): Promise<Session["network"]>;
+  open(node: string, text: string, choices: Choices | undefined): Promise<Session["network"]>;
 };
 
 /** Sends a request to the visitor's wallet on behalf of the worker. */

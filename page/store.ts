@@ -74,14 +74,15 @@ function remember(key: string, value: unknown): void {
 
 /**
  * Fetches when `key` changes, then polls every `everyMs` while the page is visible. Each key must always have the same result
- * type.
+ * type. While paused, it fetches only if it has no result yet.
  */
-export function useQuery<T>(key: string, ask: () => Promise<T>, everyMs?: number): Query<T> {
+export function useQuery<T>(key: string, ask: () => Promise<T>, everyMs?: number, isPaused = false): Query<T> {
   const [state, setState] = useState<{ key: string; value?: T; failure?: Failure }>({ key });
   const [turn, setTurn] = useState(0);
   const question = useRef(ask);
   question.current = ask;
   useEffect(() => {
+    if (isPaused && state.key === key && state.value !== undefined) return undefined;
     let timer = 0;
     let isOver = false;
     let isFirst = true;
@@ -97,14 +98,14 @@ export function useQuery<T>(key: string, ask: () => Promise<T>, everyMs?: number
             setState((before) => ({ ...(before.key === key ? before : { key }), failure: failureOf(error) }));
         }
       }
-      if (!isOver && everyMs !== undefined) timer = window.setTimeout(() => void run(), everyMs);
+      if (!isOver && !isPaused && everyMs !== undefined) timer = window.setTimeout(() => void run(), everyMs);
     };
     void run();
     return () => {
       isOver = true;
       clearTimeout(timer);
     };
-  }, [key, everyMs, turn]);
+  }, [key, everyMs, isPaused, turn]);
   const isOld = state.key !== key;
   return {
     value: isOld || state.value === undefined ? (remembered.get(key) as T | undefined) : state.value,

@@ -1,14 +1,15 @@
 import { getAddress, isCallException, Signature, TypedDataEncoder, type TransactionResponse } from "ethers";
 
-import { approvalOf, permitFor, type Spending } from "../../src/l1/allowance.ts";
-import { isStakeTable, type CreationCode } from "../../src/l1/creations.ts";
+import { allowanceOf, approvalOf, permitFor, type Spending } from "../../src/l1/allowance.ts";
+import { checksumOf, type Checksum } from "../../src/l1/checksum.ts";
+import { ForeignContractsError, requireGenuineContracts, type GenuineCode } from "../../src/l1/genuineContracts.ts";
 import { sharesFor } from "../../src/l1/staking.ts";
 import { sleep, systemClock } from "../../src/runtime/clock.ts";
 import { stakeTableAbi } from "./contracts.ts";
 import type { Session } from "./session.ts";
 
-/** Injected from the compiled contract at build time. */
-declare const STAKE_TABLE_CODE: CreationCode;
+/** Injected from the compiled contracts at build time. */
+declare const GENUINE_CODE: GenuineCode;
 
 /** A transaction that passed simulation and is ready for the wallet to sign. */
 export interface Call {
@@ -54,7 +55,8 @@ export type Approval =
   | { readonly kind: "given" }
   /** Typed data to sign, as JSON. Signing costs no gas. */
   | { readonly kind: "permit"; readonly message: string; readonly deadline: number }
-  | { readonly kind: "call"; readonly call: Call };
+  /** `before` is the allowance that the call replaces. */
+  | { readonly kind: "call"; readonly call: Call; readonly before: bigint };
 
 /** The worker methods that prepare transactions. */
 export function calls({ network, contracts, ethereum }: Session) {
@@ -132,19 +134,20 @@ export function calls({ network, contracts, ethereum }: Session) {
 
   return {
     approval: async (owner: string, id: number, amount: bigint): Promise<Approval> => {
-      // The contract addresses come from an untrusted node.
-      if (!(await isStakeTable(provider, network, STAKE_TABLE_CODE))) {
-        throw new Error("The staking contract that this node points to isn’t Crema’s, and could take your tokens.");
-      }
+      await requireGenuineContracts(provider, network, GENUINE_CODE).catch((error: unknown) => {
+        if (!(error instanceof ForeignContractsError)) throw error;
+        throw new Error(`These contracts aren’t Crema’s, and could take your tokens: ${error.problems.join("; ")}.`);
+      });
       if (await isApproved(owner, id, amount)) return { kind: "given" };
       const permit = await permitFor(spendingOf(owner), amount);
-      if (permit === undefined) return { kind: "call", call: await approve(owner, amount) };
+      if (permit === undefined) {
+        return { kind: "call", call: await approve(owner, amount), before: await allowanceOf(spendingOf(owner)) };
+      }
       const { domain, types, values, deadline } = permit;
       return { kind: "permit", message: JSON.stringify(TypedDataEncoder.getPayload(domain, types, values)), deadline };
     },
 
-    /** Revokes any unused allowance. */
-    revokeApproval: (owner: string): Promise<Call> => approve(owner, 0n),
+    approve,
 
     /** `permit` holds the deadline and signature if the approval is a permit. */
     delegate: async (
@@ -172,6 +175,7 @@ export function calls({ network, contracts, ethereum }: Session) {
     withdraw: (owner: string, ticket: bigint): Promise<Call> => simulateWhenDue(owner, "withdraw", [ticket]),
 
     transfer: async (owner: string, ticket: bigint, to: string): Promise<Call> => {
+      if (checksumOf(to) !== "valid") throw new Error("This address doesn’t have a valid checksum.");
       // These addresses are easy to copy by mistake.
       if (Object.values(network).some((each) => String(each).toLowerCase() === to.toLowerCase())) {
         throw new Error("This address is one of the network’s contracts. A ticket sent there would be lost.");
@@ -189,6 +193,8 @@ export function calls({ network, contracts, ethereum }: Session) {
         return undefined;
       }
     },
+
+    checksum: (text: string): Checksum => checksumOf(text),
 
     /** Waits until the transaction or a fee-bumped replacement is mined. Returns whether it succeeded. */
     mined: async (hash: string): Promise<boolean> => {

@@ -56,6 +56,7 @@ export const ABI = {
     "function allowance(address owner, address spender) view returns (uint256)",
   ],
   L1LightClient: [
+    "function EPOCH_LENGTH() view returns (uint48)",
     "function state() view returns (tuple(uint48 height, uint32 epochShift, uint32 committee, uint48 trustedUntil, uint48 freshAt, uint48 keptAt))",
   ],
   Leases: [

@@ -1,8 +1,11 @@
+import type { Log } from "ethers";
 import type * as z from "zod";
 
 import { keccakHash, toHash, type Hash } from "../../src/crypto/hash.ts";
 import * as Views from "../../src/api/views.ts";
 import * as Wire from "../../src/api/wire.ts";
+import { isRangeTooLarge } from "../../src/l1/l1Logs.ts";
+import { inRanges, RangeSize } from "../../src/l1/ranges.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import * as HandoverIndex from "../../src/protocol/HandoverIndex.ts";
 import { CommitteeId, Height, NamespaceId } from "../../src/protocol/scalars.ts";
@@ -49,6 +52,7 @@ export function explorer(session: Session) {
   let following: { readonly blocks: ReturnType<typeof followBlocks>; readonly control: AbortController } | undefined;
   let resting: Promise<void> = Promise.resolve();
   let latest: Verified | undefined;
+  const size = new RangeSize();
 
   function stopFollowing(): void {
     following?.control.abort();
@@ -174,9 +178,13 @@ export function explorer(session: Session) {
     /** A rollup's current and future leases. */
     leases: async (namespace: bigint): Promise<readonly Lease[]> => {
       const newest = await ethereum.provider.getBlockNumber();
-      const fromBlock = Math.max(network.deployedAtBlock, newest - LEASE_BLOCKS);
+      const from = BigInt(Math.max(network.deployedAtBlock, newest - LEASE_BLOCKS));
       const topics = leasesAbi.encodeFilterTopics("Leased", [null, namespace]);
-      const logs = await ethereum.provider.getLogs({ address: network.leases, topics, fromBlock, toBlock: newest });
+      const read = (fromBlock: bigint, toBlock: bigint): Promise<Log[]> =>
+        ethereum.provider.getLogs({ address: network.leases, topics, fromBlock, toBlock });
+      const logs: Log[] = [];
+      for await (const page of inRanges({ from, to: BigInt(newest), size, read, isRangeTooLarge }))
+        logs.push(...page.found);
       const found = logs.flatMap((log) => {
         const args = leasesAbi.parseLog(log)?.args;
         const valueOf = (name: string): number => Number(args?.getValue(name));

@@ -13,8 +13,7 @@ import { l1Committees } from "../../src/sdk/l1Committees.ts";
 import { createBlockWaiters } from "../../src/sdk/blockWaiter.ts";
 import { createTransport } from "../../src/sdk/transport.ts";
 import { committeeRequests, createTrust } from "../../src/sdk/trust.ts";
-import type { Ethereum } from "./ethereum.ts";
-import type { PublicNetwork } from "./session.ts";
+import type { Session } from "./session.ts";
 
 /** Verifies the node's responses. It uses the SDK's components instead of its client, so that the page can show each step. */
 export interface Verifier extends Follower {
@@ -32,7 +31,8 @@ export interface Verifier extends Follower {
 /** How long to retry silently before the page reports that it cannot verify new blocks. */
 const OUTAGE_TIMEOUT_MS = 2_000;
 
-export function createVerifier(node: string, network: PublicNetwork, { provider, isUnreachable }: Ethereum): Verifier {
+export function createVerifier(node: string, { network, ethereum, contracts }: Omit<Session, "verifier">): Verifier {
+  const { provider, isUnreachable } = ethereum;
   const clock = systemClock;
   const { chainId, genesisHash, stakeTable, lightClient, epochLength } = network;
   const rules = {
@@ -54,7 +54,10 @@ export function createVerifier(node: string, network: PublicNetwork, { provider,
     {
       activeCommittee: () => source.activeCommittee().catch(explain),
       committee: async (id, askMembers) => {
-        const trusted = await source.committee(id, askMembers).catch(explain);
+        const asked = [source.committee(id, askMembers), contracts.lightClient.EPOCH_LENGTH()] as const;
+        const [trusted, lengthOnL1] = await Promise.all(asked).catch(explain);
+        // The epoch length comes from the node, and decides which blocks a committee may sign.
+        if (lengthOnL1 !== epochLength) return undefined;
         if (trusted !== undefined) confirmed.set(id, trusted.committee);
         return trusted;
       },

@@ -1,12 +1,12 @@
 import "./withoutEval.ts";
 
-import * as Views from "../../src/api/views.ts";
 import { staking } from "../../src/l1/staking.ts";
 import { EndpointsError, ProblemError } from "../../src/sdk/errors.ts";
 import { calls, RefusedError } from "./calls.ts";
 import { contractsOf } from "./contracts.ts";
 import { createEthereum, type AskEthereum } from "./ethereum.ts";
 import { explorer } from "./explorer.ts";
+import { networkOf, type Choices } from "./network.ts";
 import type { Session } from "./session.ts";
 import { createVerifier } from "./verifier.ts";
 
@@ -57,14 +57,11 @@ let session: Session | undefined;
 let answers: Readonly<Record<string, unknown>> = {};
 
 /** `text` is the node's network description, possibly from the cache. */
-function open(node: string, text: string, l1Url: string | undefined): Session["network"] {
-  const network = Views.network.parse(JSON.parse(text));
-  const ethereum = createEthereum(network.chainId, l1Url ?? network.l1Url, askWallet);
-  session = {
-    ...{ network, ethereum },
-    contracts: contractsOf(network, ethereum.provider),
-    verifier: createVerifier(node, network, ethereum),
-  };
+function open(node: string, text: string, choices: Choices | undefined): Session["network"] {
+  const network = networkOf(text, choices);
+  const ethereum = createEthereum(network.chainId, network.l1Url, askWallet);
+  const contracts = contractsOf(network, ethereum.provider);
+  session = { network, ethereum, contracts, verifier: createVerifier(node, { network, ethereum, contracts }) };
   answers = methodsOf(session);
   return network;
 }

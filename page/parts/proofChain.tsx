@@ -2,6 +2,7 @@ import type { ComponentChildren, JSX } from "preact";
 import { useRef, useState } from "preact/hooks";
 
 import type { LinkName, LinkState, Proof } from "../chain/proof.ts";
+import { isSaved } from "../connection.ts";
 import { number, percent } from "../format.ts";
 import { useQuery } from "../store.ts";
 import { Icon, Loaded } from "./basics.tsx";
@@ -158,7 +159,9 @@ function sharedTexts(proof: Proof): Readonly<Record<"signatures" | "ethereum", L
   const what = isOwn ? "the block" : `block ${number(signedHeight)}, which contains this block’s hash`;
   const through = {
     wallet: "Read through your wallet.",
-    endpoint: "Read through an Ethereum endpoint chosen by this node. Connect a wallet to use your own.",
+    endpoint: isSaved
+      ? "Read through your Ethereum endpoint."
+      : "Read through an Ethereum endpoint chosen by this node. Connect a wallet to use your own.",
     none: "",
   }[source];
   return {
@@ -170,7 +173,7 @@ function sharedTexts(proof: Proof): Readonly<Record<"signatures" | "ethereum", L
     ethereum: {
       valid: "Ethereum confirms who these validators are",
       broken: "Ethereum doesn’t recognize these validators",
-      why: `They’re committee ${number(header.committee)} in the staking contract. Their stake can be slashed if they sign a conflicting block. ${through}`,
+      why: `They’re committee ${number(header.committee)} in the staking contract that ${isSaved ? "your address book" : "this node"} names. Their stake can be slashed if they sign a conflicting block. ${through}`,
     },
   };
 }

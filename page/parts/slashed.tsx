@@ -2,7 +2,7 @@ import type { JSX } from "preact";
 
 import { settle } from "../actions.ts";
 import type { Terms, Validator } from "../../src/l1/staking.ts";
-import { date, loss, penalty, span, time, tokens } from "../format.ts";
+import { date, loss, penalty, span, stakeValue, time } from "../format.ts";
 import { cut, nameOf } from "../stakes.ts";
 import { useNow, useStore } from "../store.ts";
 import { account } from "../wallets.ts";
@@ -12,7 +12,7 @@ import { Icon } from "./basics.tsx";
 interface SlashedProps {
   readonly validator: Validator;
   readonly terms: Terms;
-  /** The visitor's stake with this validator. */
+  /** The visitor's stake with this validator, including the tickets that the slash hits. */
   readonly own?: bigint;
   readonly onChange: () => void;
 }
@@ -30,7 +30,7 @@ export function Slashed({ validator, terms, own, onChange }: SlashedProps): JSX.
   const bounds =
     own === undefined
       ? `Its delegators will lose ${range(penalty(least), penalty(highest))} of their stake.`
-      : `You have ${tokens(own)} ${terms.symbol} staked here and will lose ${range(loss(cut(own, least)), loss(cut(own, highest)))} ${terms.symbol} of it.`;
+      : `You have ${stakeValue(own)} ${terms.symbol} staked or unbonding here, and will lose ${range(loss(cut(own, least)), loss(cut(own, highest)))} ${terms.symbol} of it.`;
   return (
     <section class="alert" aria-labelledby={`slashed-${String(id)}`}>
       <h2 id={`slashed-${String(id)}`}>

@@ -21,7 +21,7 @@ export function NetworkScreen(): JSX.Element {
   const [isPaused, setPaused] = useState(() => matchMedia("(prefers-reduced-motion:reduce)").matches);
   const feed = useBlockFeed(isPaused);
   const { remote } = connection();
-  const { value: posted } = useQuery("checkpoint", () => remote.checkpoint(), CHECKPOINT_MS);
+  const { value: posted } = useQuery("checkpoint", () => remote.checkpoint(), CHECKPOINT_MS, isPaused);
   const { summaries, status, nodeFailure } = feed;
   const block = newestShown(feed);
   if (nodeFailure !== undefined || status === undefined || block === undefined) return <NoBlocks feed={feed} />;

@@ -2,6 +2,8 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 
 import { transfer, unstake, withdraw } from "../actions.ts";
+import type { Checksum } from "../../src/l1/checksum.ts";
+import type { Due } from "../../src/l1/stakeRules.ts";
 import type { Delegation, Holdings, Ticket, Validator } from "../../src/l1/staking.ts";
 import { connection } from "../connection.ts";
 import {
@@ -144,26 +146,31 @@ function Stake({ market, holdings, isOwn, onChange }: StakeProps): JSX.Element {
   const sum = (amounts: readonly bigint[]): bigint => amounts.reduce((total, amount) => total + amount, 0n);
   const worthOf = (some: readonly Delegation[]): bigint => sum(some.map(({ worth }) => worth));
   const [staked, earning] = [worthOf(delegations), worthOf(delegations.filter(({ id }) => isEarning(of(id))))];
-  const dues = tickets.map((ticket) => ({ ticket, due: dueOf(ticket, of(ticket.id), terms) }));
+  const dues = tickets.map((ticket) => ({ ticket, due: dueOf(ticket, of(ticket.id), terms, now) }));
   const isReady = ({ due }: (typeof dues)[number]): boolean => !due.isOpen && due.fromMs <= now;
   const ready = dues.filter(isReady);
   const waiting = dues.filter((each) => !isReady(each));
+  const exposed = [
+    ...delegations.map(({ id, worth }) => ({ id, amount: worth })),
+    ...dues.filter(({ due }) => due.isOpen).map(({ ticket }) => ticket),
+  ];
+  const totalOf = (some: typeof dues): string =>
+    payout({ least: sum(some.map(({ due }) => due.least)), amount: sum(some.map(({ due }) => due.amount)) });
   return (
     <>
-      {delegations.map(({ id, worth }) => {
-        const validator = of(id);
+      {validators.map((validator) => {
+        const own = sum(exposed.filter(({ id }) => id === validator.id).map(({ amount }) => amount));
         return (
-          validator?.slashedAtMs !== undefined && (
-            <Slashed key={id} validator={validator} terms={terms} own={worth} onChange={onChange} />
-          )
+          own > 0n &&
+          validator.slashedAtMs !== undefined && <Slashed key={validator.id} {...{ validator, terms, own, onChange }} />
         );
       })}
       <dl class="big">
         <Figure name="Earning rewards" value={stakeValue(earning)} unit={symbol} />
         {staked > earning && <Figure name="Not earning" value={stakeValue(staked - earning)} />}
         <Figure name="Rewards so far" value={rewards(holdings.rewards)} isGain />
-        <Figure name="Unbonding" value={stakeValue(sum(waiting.map(({ due }) => due.amount)))} />
-        <Figure name="Ready to withdraw" value={stakeValue(sum(ready.map(({ due }) => due.amount)))} />
+        <Figure name="Unbonding" value={totalOf(waiting)} />
+        <Figure name="Ready to withdraw" value={totalOf(ready)} />
         <Figure name={isOwn ? "In your wallet" : "In its wallet"} value={tokens(balance)} />
       </dl>
       {delegations.length > 0 && <Delegations {...{ market, delegations, isOwn, onChange }} />}
@@ -188,6 +195,12 @@ function Stake({ market, holdings, isOwn, onChange }: StakeProps): JSX.Element {
       )}
     </>
   );
+}
+
+/** What tickets pay. After a slash, this is a range until the penalty is final. */
+function payout({ least, amount }: Pick<Due, "least" | "amount">): string {
+  const [low, high] = [stakeValue(least), stakeValue(amount)];
+  return low === high ? high : `${low} to ${high}`;
 }
 
 interface FigureProps {
@@ -347,7 +360,7 @@ function Unstake({ market: { terms, validators }, delegation, onChange, onClose 
 
 interface TicketRowProps {
   readonly ticket: Ticket;
-  readonly due: ReturnType<typeof dueOf>;
+  readonly due: Due;
   readonly isOwn: boolean;
   readonly onChange: () => void;
   readonly now: number;
@@ -368,7 +381,10 @@ function TicketRow({ ticket, due, isOwn, onChange, now, symbol, unbondingMs }: T
           <ValidatorLink id={id} />
         </span>
       </th>
-      <td class="n">{stakeValue(due.amount)}</td>
+      <td class="n">
+        {payout(due)}
+        {due.amount < ticket.amount && <span class="sub">{stakeValue(ticket.amount)} before the slash</span>}
+      </td>
       <td>
         {isReady ? <b class="ok">Now</b> : <b class="nw">{countdown(due.fromMs - now)}</b>}
         <span class="sub">
@@ -407,7 +423,7 @@ function TicketRow({ ticket, due, isOwn, onChange, now, symbol, unbondingMs }: T
         {isGiving && (
           <Transfer
             ticket={ticket}
-            what={`${stakeValue(due.amount)} ${symbol}`}
+            what={`${payout(due)} ${symbol}`}
             onChange={onChange}
             onClose={() => {
               setGiving(false);
@@ -419,6 +435,14 @@ function TicketRow({ ticket, due, isOwn, onChange, now, symbol, unbondingMs }: T
   );
 }
 
+const ADDRESS_PROBLEMS: Readonly<Record<Checksum, string>> = {
+  valid: "",
+  absent:
+    "This address has no checksum, so we can’t catch a typo. Copy it from its owner’s wallet, with its mix of capital and small letters.",
+  wrong: "There’s a typo in this address.",
+  malformed: "There’s a typo in this address.",
+};
+
 interface TransferProps {
   readonly ticket: Ticket;
   readonly what: string;
@@ -428,16 +452,15 @@ interface TransferProps {
 
 function Transfer({ ticket: { number }, what, onChange, onClose }: TransferProps): JSX.Element {
   const [text, setText] = useState("");
-  const checked = useQuery(`address ${text}`, () => connection().remote.checkAddress(text));
-  const to = checked.value;
-  const isWrong = text.trim().length >= 42 && to === undefined;
+  const to = text.trim();
+  const { value: checksum } = useQuery(`checksum ${to}`, () => connection().remote.checksum(to));
   return (
     <ActionDialog
       title={`Transfer ticket #${String(number)}`}
       onClose={onClose}
       label="Transfer ticket"
-      isDisabled={to === undefined}
-      run={(showProgress) => transfer(number, to ?? "", showProgress)}
+      isDisabled={checksum !== "valid"}
+      run={(showProgress) => transfer(number, to, showProgress)}
       onDone={() => {
         announce(`Ticket #${String(number)} has a new owner.`);
         onChange();
@@ -452,7 +475,7 @@ function Transfer({ ticket: { number }, what, onChange, onClose }: TransferProps
         label="New owner’s address"
         isAddress
         value={text}
-        problem={isWrong ? "There’s a typo in this address." : ""}
+        problem={checksum === undefined || to.length < 42 ? "" : ADDRESS_PROBLEMS[checksum]}
         hint="We can catch a typo, but not an address that belongs to someone else."
         onInput={setText}
       />

@@ -1,6 +1,9 @@
 /**
  * Measures how quickly the page becomes usable on a phone. Chromium runs at a quarter of its speed, with a slow mobile
  * connection to a local network of four validators. Prints the median of several visits, each with an empty cache.
+ *
+ * `verifyBlockMs` is the time that the page reports for checking one block. Chromium cannot slow down a worker, so this figure
+ * is for this machine at full speed.
  */
 import { percentile } from "../../src/localnet/chainWatch.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
@@ -17,6 +20,7 @@ const SECONDS_PER_VISIT = 20;
 const SCREENS = [
   { path: "", marks: { networkMs: "#say", verifiedMs: "#proven" } },
   { path: "#/validators", marks: { validatorsMs: "tbody tr" } },
+  { path: "#/blocks/1", marks: { proofMs: ".proof:not(.bad, .open)" } },
 ];
 
 const { visits } = commandLine("bench page", "measures how soon the page is of use on a phone")
@@ -41,6 +45,7 @@ async function visit(
   await tab.until("everything is shown", `Object.keys(seen).length === ${String(Object.keys(marks).length)}`);
   const figures = await tab.evaluate(`({
     ...seen,
+    .../Checked in (?<verifyBlockMs>\\d+) ms/.exec(document.body.innerText.replaceAll(",", ""))?.groups,
     firstPaintMs: performance.getEntriesByName("first-contentful-paint")[0]?.startTime,
     downloadedBytes: performance.getEntriesByType("navigation")[0].transferSize,
   })`);

@@ -20,8 +20,11 @@ const HIDDEN_FOCUS = `{
   e === document.body || isVisible ? undefined : e.outerHTML;
 }`;
 
-/** Undefined if there is none on PATH. */
+/** Undefined if there is none on PATH. `npm test` then skips the page, but `npm run test:page` fails. */
 export const chromium = NAMES.find((name) => spawnSync(name, ["--version"]).status === 0);
+if (chromium === undefined && process.env["CREMA_REQUIRE_CHROMIUM"] !== undefined) {
+  throw new Error("these tests need Chromium on PATH");
+}
 
 type Fields = Readonly<Record<string, unknown>>;
 

@@ -1,11 +1,11 @@
-import { getCreateAddress } from "ethers";
-import { expect, it, vi } from "vitest";
+import { ZeroAddress, ZeroHash } from "ethers";
+import { expect, it } from "vitest";
 
 import { calls } from "../../page/chain/calls.ts";
+import { leasesAbi } from "../../page/chain/contracts.ts";
+import { explorer } from "../../page/chain/explorer.ts";
 import type { Session } from "../../page/chain/session.ts";
-import { creationCode } from "../../src/l1/contractCode.ts";
 
-const OWNER_ADDRESS = `0x${"11".repeat(20)}`;
 const [OWNER, TABLE, OTHER] = ["0x01", "0x02", "0x03"];
 
 /** A page session backed by an L1 stub with these responses. */
@@ -31,19 +31,24 @@ it.each([
   else expect(await mined).toBe(expected);
 });
 
-it("no tokens are approved for a contract that is not Crema's", async () => {
-  vi.stubGlobal("STAKE_TABLE_CODE", creationCode("StakeTable"));
-  const provider = {
-    getBlockNumber: () => Promise.resolve(0),
-    getBlock: () => Promise.resolve({ prefetchedTransactions: [{ ...sent, from: OWNER_ADDRESS, to: null }] }),
-  };
-  const network = { stakeTable: getCreateAddress({ from: OWNER_ADDRESS, nonce: 7 }).toLowerCase(), deployedAtBlock: 0 };
-  const { approval } = calls({ ...session(provider), network } as unknown as Session);
-  await expect(approval(OWNER, 1, 1n)).rejects.toThrow("could take your tokens");
+it("a ticket cannot be transferred to one of the network's contracts, or without a checksum", async () => {
+  const address = "0x3C44CdDdB6a900fa2b585dd299e03d12FA4293BC";
+  const network = { stakeTable: address.toLowerCase() };
+  const { transfer } = calls({ ...session({ call: () => Promise.resolve("0x") }), network } as unknown as Session);
+  await expect(transfer(OWNER, 1n, address)).rejects.toThrow("A ticket sent there would be lost");
+  await expect(transfer(OWNER, 1n, `0x${"ab".repeat(20)}`)).rejects.toThrow("valid checksum");
 });
 
-it("a ticket cannot be transferred to one of the network's contracts", async () => {
-  const provider = { call: () => Promise.resolve("0x") };
-  const { transfer } = calls(session(provider));
-  await expect(transfer("0x01", 1n, "0x02")).rejects.toThrow("A ticket sent there would be lost");
+it("reads leases from an endpoint that limits the range of a request", async () => {
+  const lease = leasesAbi.encodeEventLog("Leased", [1, 7, ZeroAddress, ZeroHash, 500, 1, 2]);
+  const provider = {
+    getBlockNumber: () => Promise.resolve(20_000),
+    getLogs: ({ fromBlock, toBlock }: { fromBlock: bigint; toBlock: bigint }) =>
+      toBlock - fromBlock >= 2_000
+        ? Promise.reject(Object.assign(new Error("refused"), { error: { message: "block range is too wide" } }))
+        : Promise.resolve(fromBlock <= 12_345 && 12_345 <= toBlock ? [lease] : []),
+  };
+  const parts = { network: { deployedAtBlock: 0 }, verifier: { clock: { wallMs: () => 0 } } };
+  const { leases } = explorer({ ...session(provider), ...parts } as unknown as Session);
+  expect(await leases(7n)).toMatchObject([{ bytesPerSecond: 500 }]);
 });

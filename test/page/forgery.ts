@@ -60,3 +60,26 @@ export function finalize(
   const absent = Committee.absentBitmap(keys.length, new Set(signatures.keys()));
   return { header, certificate: { vote, absent, signature } };
 }
+
+/** Returns a tab script that answers calls to the worker by method name, and lists the names of all calls in `asked`. */
+export function forgeWorker(answers: Readonly<Record<string, unknown>> = {}): string {
+  return `{
+    const answers = ${JSON.stringify(answers)};
+    const post = Worker.prototype.postMessage;
+    globalThis.asked = [];
+    Worker.prototype.postMessage = function (call) {
+      asked.push(call.name);
+      if (!(call.name in answers)) post.call(this, call);
+      else this.dispatchEvent(new MessageEvent("message", { data: { id: call.id, value: answers[call.name] } }));
+    };
+  }`;
+}
+
+/** Returns a tab script that replaces the node's description of its network. */
+export function forgeNetwork(network: unknown): string {
+  return `{
+    const realFetch = fetch;
+    globalThis.fetch = async (url, init) =>
+      url.endsWith("/v1/network") ? Response.json(${JSON.stringify(network)}) : realFetch(url, init);
+  }`;
+}

@@ -11,6 +11,7 @@ import { z } from "zod";
 import { percent, span, tokens } from "../../page/format.ts";
 import * as Views from "../../src/api/views.ts";
 import * as Wire from "../../src/api/wire.ts";
+import { mined } from "../../src/cli/account.ts";
 import { nobleBls } from "../../src/crypto/blsNoble.ts";
 import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
 import { createLayout } from "../../src/localnet/layout.ts";
@@ -27,7 +28,7 @@ import { Height, NamespaceId } from "../../src/protocol/scalars.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import { sleep, systemClock } from "../../src/runtime/clock.ts";
 import { chromium, startBrowser, type Browser, type Tab } from "./browser.ts";
-import { finalize, forgeResponses, secretKeysOf } from "./forgery.ts";
+import { finalize, forgeNetwork, forgeResponses, forgeWorker, secretKeysOf } from "./forgery.ts";
 
 /** End-to-end tests of the page, with a real Chromium, a local network and a short unbonding period. */
 
@@ -38,6 +39,7 @@ const DOWNLOADS_MAX = 20;
 const ROLLUP = NamespaceId(901_001n);
 const PHONE = { width: 390, height: 800 };
 const DESKTOP = { width: 1280, height: 900 };
+const FAST_POLLING = `{ const real = setTimeout; globalThis.setTimeout = (run, ms) => real(run, Math.min(ms, 500)); }`;
 /** The directory for screenshots. If unset, none are taken. */
 const PICTURES = process.env["CREMA_PICTURES"];
 
@@ -48,6 +50,8 @@ let network: LocalNetwork;
 let browser: Browser;
 let node: string;
 let tab: Tab;
+/** The route of a confirmed transaction. */
+let transaction: string;
 
 async function goTo(path: string, on = tab): Promise<void> {
   await on.evaluate(`void (location.hash = ${JSON.stringify(`#/${path}`)})`);
@@ -123,6 +127,29 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
     await tab.until("blocks go on", `document.querySelector("#say a")?.innerText !== "${String(before)}"`);
   });
 
+  it("starts paused with reduced motion, and polls nothing while paused", async () => {
+    const reduced = `{ const real = matchMedia; globalThis.matchMedia = (query) => real(query.includes("reduced") ? "all" : query); }`;
+    await inNewTab("", `${reduced} ${FAST_POLLING} ${forgeWorker()}`, async (other) => {
+      for (const text of ["Verified in your browser", "Ethereum is up to date", "Resume"]) await other.see(text);
+      await other.until("the feed has stopped", `asked.includes("stopFollowing")`);
+      await other.evaluate("void (asked.length = 0)");
+      await sleep(systemClock, 1_200);
+      expect(await other.evaluate(`asked.filter((name) => name === "checkpoint" || name === "feed")`)).toEqual([]);
+      await other.click("Resume");
+      await other.until("polling goes on", `asked.includes("checkpoint") && asked.includes("feed")`);
+    });
+  });
+
+  it("lists only the blocks that contain a rollup's data", async () => {
+    const { confirmation } = await (await network.client(0)).submit(NamespaceId(79n), Uint8Array.of(1));
+    await goTo("rollups/79");
+    await tab.see("Rollup 79’s transactions are confirmed in");
+    const listed = `[...document.querySelectorAll("tbody a")].map(({ hash }) => hash)`;
+    await tab.until("its block is listed", `${listed}.length > 0`);
+    expect(await tab.evaluate(listed)).toEqual([`#/blocks/${String(confirmation.header.height)}`]);
+    await goTo("");
+  });
+
   it("proves a block and a transaction, and the proof breaks when a byte is changed", async () => {
     await tab.click("See the proof");
     await tab.see("Ethereum confirms who these validators are");
@@ -139,6 +166,7 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
     await tab.see("Hash on the rollup");
     await tab.see("This is transaction 1 of");
     await picture("transaction");
+    transaction = String(await tab.evaluate("location.hash.slice(2)"));
     await tryDownload();
     await tab.click("Change one byte");
     await tab.see("This isn’t one of rollup 901001’s transactions");
@@ -284,8 +312,7 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
   });
 
   it("shows a new lease without a reload", async () => {
-    const fastPolling = `{ const real = setTimeout; globalThis.setTimeout = (run, ms) => real(run, Math.min(ms, 500)); }`;
-    await inNewTab("rollups/78", fastPolling, async (other) => {
+    await inNewTab("rollups/78", FAST_POLLING, async (other) => {
       await other.see("No lease");
       await takeLeases(network.l1.provider, network.book, [NamespaceId(78n)]);
       await other.see("100 kB per second");
@@ -384,6 +411,20 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
     expect(await tab.evaluate(`${unchecked}.disabled`)).toBe(true);
   });
 
+  it("sorts by APR by default, once there is one", async () => {
+    // A real APR needs two days of payments.
+    await inNewTab("validators", forgeWorker({ yields: { 1: 0.03, 2: 0.05, 3: 0.02, 4: 0.04 } }), async (other) => {
+      const ids = `[...document.querySelectorAll("tbody th a")].map(({ hash }) => hash.at(-1)).join("")`;
+      const sorted = (order: string): string =>
+        `document.querySelector("th[aria-sort=${order}]")?.textContent === "APR"`;
+      await other.until("APR is descending", sorted("descending"));
+      expect(await other.evaluate(ids)).toBe("2413");
+      await other.click("APR", "thead");
+      await other.until("APR is ascending", sorted("ascending"));
+      expect(await other.evaluate(ids)).toBe("3142");
+    });
+  });
+
   it("moves the focus on navigation, and reports a missing validator or lease", async () => {
     await tab.evaluate(`document.querySelector("nav a").focus()`);
     await goTo("validators/77");
@@ -391,6 +432,32 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
     await tab.until("the focus is in main", `document.activeElement.closest("main") !== null`);
     await goTo("rollups/77");
     await tab.see("No lease");
+  });
+
+  it("shows the losses that the contract's penalties imply", async () => {
+    await goTo("delegate/1");
+    await tab.type("#amount", "55");
+    await tab.see("Delegate 55 DEVCREMA");
+    const cells = `[...document.querySelectorAll(".risk td.n.loss, #review dd.loss")].map((e) => parseFloat(e.innerText))`;
+    const shown = z.tuple([z.number(), z.number(), z.number()]).parse(await tab.evaluate(cells));
+    const { expected, most } = await stakeTableAt(network.book.stakeTable, network.l1.provider).penalty(1n);
+    // The page rounds up to a hundredth of a token, and the cap rises slowly.
+    [expected, most, most].forEach((part, index) => {
+      expect(Math.abs(Number(shown[index]) - (55 * Number(part)) / 1e18)).toBeLessThan(0.011);
+    });
+  });
+
+  it("refuses to stake with a foreign slasher, and to verify with a false epoch length", async () => {
+    const real = z.looseObject({}).parse(await fromNode("network"));
+    const script = forgeNetwork({ ...real, slasher: network.book.outages, epochLength: "1000000" });
+    await inNewTab("delegate/1", script, async (other) => {
+      await other.click("Connect wallet to delegate");
+      await other.click("Development wallet", "dialog");
+      await other.click("Delegate 1,000 DEVCREMA");
+      await other.see(`could take your tokens: ${network.book.outages} is not the Slasher`);
+      await goTo("blocks/3", other);
+      expect(await proofOn(other)).toContain("Verification failed");
+    });
   });
 
   it("rejects an invalid amount, and says why", async () => {
@@ -428,7 +495,7 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
         if (method === "eth_chainId") return chain;
         if (method === "wallet_switchEthereumChain") return void (chain = params[0].chainId);
         if (method === "eth_signTypedData_v4") throw { code: 4001, message: "no" };
-        if (method === "eth_sendTransaction" && params[0].to.toLowerCase() === globalThis.refused)
+        if (method === "eth_sendTransaction" && globalThis.isRefused?.(params[0]))
           throw { code: 4001, message: "no" };
         const body = JSON.stringify({ jsonrpc: "2.0", id: 1, method, params });
         const answer = await fetch("${l1Url}", { method: "POST", headers: { "content-type": "application/json" }, body });
@@ -463,22 +530,31 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
     const allowance = (): Promise<bigint> =>
       developmentTokenAt(book.token, l1.provider).allowance(owner, book.stakeTable);
     await l1.provider.send("anvil_setCode", [owner, "0x00"]);
-    await other.evaluate(`void (globalThis.refused = "${book.stakeTable.toLowerCase()}")`);
+    const isDelegation = `to.toLowerCase() === "${book.stakeTable}"`;
+    await other.evaluate(
+      `void (globalThis.isRefused = ({ to }) => (globalThis.wasRefused ||= ${isDelegation}, ${isDelegation}))`,
+    );
+    await other.click("Delegate 1,000 DEVCREMA");
+    await other.until("the delegation is refused", "globalThis.wasRefused === true");
+    await other.see("You declined in your wallet.");
+    expect(await allowance()).toBe(0n);
+    // Now the visitor also declines the revocation.
+    await other.evaluate(`void (globalThis.isRefused = ({ to, data }) => ${isDelegation} || /0{64}$/.test(data))`);
     await other.click("Delegate 1,000 DEVCREMA");
     await other.see("The staking contract can still spend 1,000 DEVCREMA");
     await picture("approval", other);
     expect(await allowance()).toBe(parseEther("1000"));
+    await other.evaluate(`void (globalThis.isRefused = undefined)`);
     await other.click("Revoke approval");
     await other.until("the approval is gone", `!document.body.innerText.includes("can still spend")`);
     expect(await allowance()).toBe(0n);
-    await other.evaluate(`void (globalThis.refused = undefined)`);
     await other.click("Delegate 1,000 DEVCREMA");
     await other.see("You delegated 1,000 DEVCREMA");
     expect(await allowance()).toBe(0n);
     await l1.provider.send("anvil_setCode", [owner, "0x"]);
   }
 
-  it("transfers a ticket, and rejects a recipient with an invalid checksum", async () => {
+  it("transfers a ticket, and rejects a recipient without a valid checksum", async () => {
     const recipient = "0x3C44CdDdB6a900fa2b585dd299e03d12FA4293BC";
     await goTo("stake");
     await tab.click("Unstake", "#delegations");
@@ -487,6 +563,9 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
     await tab.activate("Transfer");
     await tab.type("#recipient", recipient.replace("44", "45"));
     await tab.see("There’s a typo in this address");
+    await tab.type("#recipient", recipient.toLowerCase());
+    await tab.see("This address has no checksum");
+    expect(await tab.evaluate(`document.querySelector("dialog .go").disabled`)).toBe(true);
     await tab.type("#recipient", recipient);
     await tab.activate("Transfer ticket", "dialog");
     await tab.see("has a new owner");
@@ -501,7 +580,7 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
     await tab.evaluate(`${axe}; void 0`);
     const screens = [
       ...["", "rollups", "rollups/901001", "blocks/3", "validators", "validators/1", "delegate/1", "stake"],
-      ...["committees", "slashings", "rules"],
+      ...["committees", "slashings", "rules", transaction],
     ];
     const found: unknown[] = [];
     for (const screen of screens) {
@@ -540,6 +619,16 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
     await (await developmentTokenAt(book.token, visitor).approve(book.stakeTable, amount)).wait();
     const table = stakeTableAt(book.stakeTable, visitor);
     await (await table.delegate(4n, amount, 1n)).wait();
+    const holder = await network.stakers.fundedWallet();
+    const [holderToken, holderTable] = [developmentTokenAt(book.token, holder), stakeTableAt(book.stakeTable, holder)];
+    await Promise.all([
+      mined(developmentTokenAt(book.token, visitor).transfer(holder.address, parseEther("100"))),
+      mined(holderToken.approve(book.stakeTable, parseEther("100"))),
+    ]);
+    await mined(holderTable.delegate(4n, parseEther("100"), 1n));
+    await goTo("validators/4");
+    await tab.see("Validator 4 ·");
+    const announced = parseFloat(/Penalty if slashed\s+([\d.]+)%/.exec(String(await textOf("main")))?.[1] ?? "");
     // It would settle the penalty before a user could.
     const relayer = expectPresent(network.relayer.process(), "the relayer's process");
     relayer.signal("SIGSTOP");
@@ -549,8 +638,17 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
     const { keyHash } = await table.validator(4n);
     const data = table.interface.encodeFunctionData("slash", [keyHash, book.slasher]);
     const slash = { from: book.slasher, to: book.stakeTable, data, gas: "0x7a120" };
+    await mined(holderTable.undelegate(4n, await table.sharesOf(holder.address, 4n)));
     await provider.waitForTransaction(String(await provider.send("eth_sendTransaction", [slash])));
+    // This account has only a ticket, and the penalty is just over 10%.
+    await goTo(`stake/${holder.address}`);
+    await tab.see("Quiet Hill was slashed for signing two conflicting votes");
+    await tab.see("before the slash");
+    expect(parseFloat(String(await textOf("#tickets td.n")))).toBeCloseTo(90, 0);
+    await picture("slashed-ticket");
+    await tab.see("Settle the penalty");
     await goTo("stake");
+    await tab.see("Delegations");
     await tab.see("Quiet Hill was slashed for signing two conflicting votes");
     await picture("slashed");
     const [, least, most = least] =
@@ -559,6 +657,8 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
     await tab.activate("Settle the penalty");
     await tab.until("the penalty was taken", `document.querySelector(".alert:not(.mild)") === null`);
     relayer.signal("SIGCONT");
+    // The page rounds the penalty up to 0.1%.
+    expect(Math.abs(announced - Number((await table.validator(4n)).penalty) / 1e16)).toBeLessThan(0.11);
     await tab.click("Unstake from Quiet Hill");
     await tab.see("You can withdraw immediately");
     const left = await table.sharesOf(await visitor.getAddress(), 4n);
@@ -575,14 +675,41 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
     await tab.see("Quiet Hill");
   });
 
-  it("works as a saved file, which asks for a node", async () => {
-    const saved = await browser.open(pathToFileURL(join(ROOT, "page", "dist", "index.html")).href);
+  it("works as a saved file, which trusts only the visitor's address book and endpoint", async () => {
+    const file = pathToFileURL(join(ROOT, "page", "dist", "index.html")).href;
+    const saved = await browser.open(file);
     await saved.type("#node", node);
+    await saved.type("#l1", network.l1Url);
+    await saved.evaluate(`{
+      const chosen = new DataTransfer();
+      chosen.items.add(new File([${JSON.stringify(readFileSync(network.layout.addressBook, "utf8"))}], "addresses.json"));
+      const input = document.querySelector("#book");
+      input.files = chosen.files;
+      input.dispatchEvent(new Event("change"));
+    }`);
     await picture("saved", saved);
     await saved.click("Connect");
+    await saved.click("See the proof");
+    await saved.see("Read through your Ethereum endpoint.");
     await saved.see("Verified in your browser");
+    await picture("saved-proof", saved);
     expect(saved.problems).toEqual([]);
+
+    // The node offers an endpoint, but the visitor has none.
+    await saved.click("Change node");
+    await saved.type("#node", node);
+    await saved.evaluate(
+      `{ const input = document.querySelector("#l1"); input.value = ""; input.dispatchEvent(new Event("input")); }`,
+    );
+    await saved.click("Connect");
+    await saved.see("Signed, but not checked against Ethereum");
     await saved.close();
+
+    const real = z.looseObject({}).parse(await fromNode("network"));
+    const misled = await browser.open(file, { script: forgeNetwork({ ...real, stakeTable: network.book.outages }) });
+    await misled.see(`it isn’t on the network in your address book. Its stakeTable is ${network.book.outages}`);
+    await picture("saved-refused", misled);
+    await misled.close();
   });
 
   it("reports a node outage, still allows staking, and recovers when the node is back", async () => {
