@@ -3,6 +3,8 @@ import { BusyError, isBusy, type ProblemError } from "./errors.ts";
 
 /** The backoff if a busy endpoint does not request one. */
 const BACKOFF_MS = 500;
+/** Without this limit, one dishonest endpoint could block submissions to all others permanently. */
+export const BACKOFF_MS_MAX = 10_000;
 /** While submissions are being held back, the limit grows by `GROWTH` this often. */
 export const GROWTH_MS = 250;
 const GROWTH = 1.125;
@@ -48,8 +50,14 @@ export class SubmissionWindow {
 
   /** A full queue has room again for each transaction that leaves it, but a rate limit does not. */
   #refused(refusal: ProblemError): void {
+    const nowMs = this.#clock.monotonicMs();
+    const known = this.#congestion;
     const limit = refusal.code === "overloaded" ? this.#inFlight - 1 : 0;
-    this.#congestion = { refusal, limit, growsAtMs: this.#clock.monotonicMs() + (refusal.retryAfterMs ?? BACKOFF_MS) };
+    const growsAtMs = nowMs + Math.min(refusal.retryAfterMs ?? BACKOFF_MS, BACKOFF_MS_MAX);
+    this.#congestion =
+      known === undefined || known.growsAtMs <= nowMs
+        ? { refusal, limit, growsAtMs }
+        : { refusal, limit: Math.min(limit, known.limit), growsAtMs: Math.max(growsAtMs, known.growsAtMs) };
   }
 
   /** Returns what holds back the next submission, if anything does. */

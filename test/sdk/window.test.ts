@@ -3,7 +3,7 @@ import { setImmediate } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
 
 import { ProblemError } from "../../src/sdk/errors.ts";
-import { CALM_MS, GROWTH_MS, SubmissionWindow } from "../../src/sdk/window.ts";
+import { BACKOFF_MS_MAX, CALM_MS, GROWTH_MS, SubmissionWindow } from "../../src/sdk/window.ts";
 import { manualClock } from "../engine/support/manualClock.ts";
 
 const RETRY_AFTER_MS = 1_000;
@@ -30,9 +30,9 @@ function setUp() {
       }
       await setImmediate();
     },
-    answer: async (name: string, code?: string) => {
+    answer: async (name: string, code?: string, retryAfterMs = RETRY_AFTER_MS) => {
       if (code === undefined) sent.get(name)?.resolve();
-      else sent.get(name)?.reject(new ProblemError("", { status: 429, code, detail: "" }, {}, RETRY_AFTER_MS));
+      else sent.get(name)?.reject(new ProblemError("", { status: 429, code, detail: "" }, {}, retryAfterMs));
       await setImmediate();
     },
     advance: async (ms: number) => {
@@ -81,6 +81,19 @@ describe("SDK-13: after a busy response, the client", () => {
     control.abort();
     await advance(RETRY_AFTER_MS + GROWTH_MS);
     expect([sent(), failures]).toEqual(["ad", ["a ProblemError", "b BusyError", "c BusyError", "e BusyError"]]);
+  });
+
+  it("keeps the stricter of two responses, but never waits longer than the maximum", async () => {
+    const { submit, answer, advance, sent } = setUp();
+    await submit("abc");
+    await answer("a", "rate-limited", 100 * BACKOFF_MS_MAX);
+    await answer("b", "overloaded", 1);
+    await answer("c");
+    await submit("d");
+    await advance(BACKOFF_MS_MAX - 1);
+    expect(sent()).toBe("abc");
+    await advance(1);
+    expect(sent()).toBe("abcd");
   });
 
   it("lifts the limit once the load is gone", async () => {
