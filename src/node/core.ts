@@ -388,6 +388,7 @@ export class Core {
     // RESUME-8: the transactions of removed blocks may be included again.
     const rolledBack = (): void => {
       Mempool.forgetIncluded(this.#mempool);
+      this.#announce({ blocks: [], certificate: undefined });
     };
     if (!(await takeResume({ ...sync, rolledBack }, resume, signal))) return false;
     await voteLog.leaveBehind();
@@ -715,7 +716,10 @@ export class Core {
     for (const listener of [...this.#finalListeners]) listener(final);
   }
 
-  /** Calls `listener` with newly finalized blocks before they are stored. Returns an unsubscribe function. */
+  /**
+   * Calls `listener` with newly finalized blocks before they are stored, and with no blocks after a rollback. Returns an
+   * unsubscribe function.
+   */
   onFinal(listener: (final: FinalBlocks) => void): () => void {
     this.#finalListeners.add(listener);
     return () => void this.#finalListeners.delete(listener);
