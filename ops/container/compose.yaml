@@ -8,7 +8,7 @@ services:
     command:
       [
         "--initial-old-space-size=256",
-        "--max-semi-space-size=32",
+        "--max-semi-space-size=8",
         "src/cli/main.ts",
         "run",
         "--config",

@@ -70,8 +70,8 @@ export interface PayloadFiles extends PayloadReader {
 }
 
 interface Waiting {
-  readonly record: Uint8Array;
-  readonly length: number;
+  readonly header: Uint8Array;
+  readonly payload: Uint8Array;
   readonly saved: (place: PayloadPlace) => void;
   readonly failed: (error: unknown) => void;
 }
@@ -155,7 +155,7 @@ class Appender implements PayloadFiles {
   save(owner: PayloadOwner, payload: Uint8Array): Promise<PayloadPlace> {
     if (payload.length === 0) return Promise.resolve(NO_PLACE);
     return new Promise((saved, failed) => {
-      this.#waiting.push({ record: encodeRecord(owner, payload), length: payload.length, saved, failed });
+      this.#waiting.push({ header: encodeHeader(owner, payload), payload, saved, failed });
       this.#writing ??= this.#write();
     });
   }
@@ -177,7 +177,7 @@ class Appender implements PayloadFiles {
 
   #nextBatch(): Waiting[] {
     let bytes = 0;
-    const fits = this.#waiting.findIndex(({ record }, index) => (bytes += record.length) > BATCH_BYTES && index > 0);
+    const fits = this.#waiting.findIndex(({ payload }, index) => (bytes += payload.length) > BATCH_BYTES && index > 0);
     return this.#waiting.splice(0, fits === -1 ? this.#waiting.length : fits);
   }
 
@@ -185,13 +185,13 @@ class Appender implements PayloadFiles {
     if (this.#end.offset >= this.#fileBytes) await this.#leaveFile();
     this.#file ??= await this.#createFile();
     const { file, offset } = this.#end;
-    const bytes = Buffer.concat(batch.map(({ record }) => record));
+    const bytes = Buffer.concat(batch.flatMap(({ header, payload }) => [header, payload]));
     await this.#file.write(bytes, offset);
     await this.#file.sync();
     let at = offset;
-    for (const { record, length, saved } of batch) {
-      saved({ file, offset: at, length });
-      at += record.length;
+    for (const { payload, saved } of batch) {
+      saved({ file, offset: at, length: payload.length });
+      at += HEADER_BYTES + payload.length;
     }
     this.#end = { file, offset: at };
   }
@@ -261,10 +261,10 @@ interface RecordHeader extends PayloadOwner {
   readonly checksum: number;
 }
 
-function encodeRecord({ epoch, view, block }: PayloadOwner, payload: Uint8Array): Uint8Array {
+function encodeHeader({ epoch, view, block }: PayloadOwner, payload: Uint8Array): Uint8Array {
   const checked = new Writer().u32(payload.length).u64(epoch).u64(view).fixed(hashBytes(block), 32).finish();
   const sums = new Writer().u32(crc32(checked)).u32(crc32(payload)).finish();
-  return Buffer.concat([checked, sums, payload]);
+  return Buffer.concat([checked, sums]);
 }
 
 /** Undefined if the header is invalid. */

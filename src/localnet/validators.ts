@@ -46,10 +46,10 @@ const POLL_MS = 100;
 const L1_POLL_MS = 300;
 
 /**
- * Payloads live outside the heap but count against its initial limits. With these flags, the garbage collector runs a
- * third as often (docs/performance.md). Every command that starts a validator should use them.
+ * Payloads live outside the heap but count against its limits. With these flags, they rarely cause a full collection
+ * (docs/performance.md). Every command that starts a validator should use them.
  */
-const HEAP_FLAGS = ["--initial-old-space-size=256", "--max-semi-space-size=32"];
+const HEAP_FLAGS = ["--initial-old-space-size=256", "--max-semi-space-size=8"];
 
 /** Creates a validator's keys, signing record, registration and configuration. */
 export async function prepareValidator(

@@ -243,7 +243,7 @@ function readMessage(reader: Reader, limits: BlockLimits): Message {
 function readBody(reader: Reader, limits: BlockLimits): Body {
   const kind = reader.oneOf(BODIES);
   if (kind === "none") return { kind };
-  if (kind === "whole") return { kind, payload: reader.bytes(limits.payloadBytesMax) };
+  if (kind === "whole") return { kind, payload: reader.view(limits.payloadBytesMax) };
   return { kind, shards: readShardSet(reader, limits) };
 }
 

@@ -13,6 +13,8 @@ import type { LogFields, Logger } from "../runtime/logger.ts";
 const GATEWAY_NICENESS = 5;
 
 const PROGRAM = fileURLToPath(new URL("../gateway/main.ts", import.meta.url));
+/** The gateway handles the same payloads as its node, so it gets the same heap settings. */
+const HEAP_FLAG = /^--(initial-old|max-semi)-space-size=/;
 /** The delay before restarting a gateway that has exited. */
 const RESTART_MS = 1_000;
 /** How long the gateway has to exit before it is killed. */
@@ -95,7 +97,9 @@ function startOne(
   { clock, logger }: Pick<GatewayProcessPorts, "clock" | "logger">,
   onExit: () => void,
 ): () => Promise<void> {
-  const child = spawn(process.execPath, [PROGRAM], { stdio: ["ignore", "inherit", "inherit", "pipe"] });
+  const child = spawn(process.execPath, [...process.execArgv.filter((flag) => HEAP_FLAG.test(flag)), PROGRAM], {
+    stdio: ["ignore", "inherit", "inherit", "pipe"],
+  });
   const channel = child.stdio[3];
   assert(channel instanceof Duplex, "file descriptor 3 is a duplex pipe");
   let isStopping = false;
