@@ -7,7 +7,7 @@ import { finalizedView, recordOf, type ViewRecord } from "./state.ts";
 import { disputeAgainst } from "./votes.ts";
 
 /**
- * NOTAR-1: stores, journals and rebroadcasts a certificate once, whether it was formed locally or received. A view
+ * NOTAR-1: stores and journals a certificate once, and asks to forward it, whether it was formed locally or received. A view
  * holds one certificate of each kind, and conflicts are reported as evidence. The certificate must have passed
  * `refuseCertificate`. `settle` acts on it afterwards.
  */

@@ -199,7 +199,10 @@ export class RunningEpoch {
     this.#votes = new Votes({
       ...{ clock, logger, members, signer, voteLog, mesh, payloads, isRunning, feed, fail },
     });
-    this.#certificates = new Certificates({ clock, deltaMs: config.deltaMs, members, mesh, state: current });
+    this.#certificates = new Certificates({
+      ...{ clock, deltaMs: config.deltaMs, members, mesh, state: current },
+      leaderOf: (view) => leaderOf(context, view),
+    });
     this.#builder = new Builder({
       ...{ clock, l1, config, members, mempool, leases, budget, payloads, state: current, feed },
       knowsAllPayloads: () => this.#unknown === 0,

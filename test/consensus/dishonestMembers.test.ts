@@ -82,6 +82,16 @@ describe("evidence under attack", () => {
     expect([...offences(second), ...offences(answer(node, second, true, false))]).toEqual([]);
   });
 
+  it("PROP-8: a proposal with an invalid signature does not hide the leader's valid vote for the same block", () => {
+    const node = follower();
+    const block = child(node, 2);
+    giveVote(node, votes(node).notarize(2, block), leaderOf(node.context, view(2)));
+    propose(node, 2, block);
+    const [ofProposal, ...ofSlot] = ofType(propose(node, 2, child(node, 2, undefined, "other")), "verify-conflict");
+    expect(offences(answer(node, ofProposal ? [ofProposal] : [], true, false))).toEqual([]);
+    expect(offences(answer(node, ofSlot, true, true))).toEqual(["S1"]);
+  });
+
   it("PROP-8: the leader's signature is verified with the other votes", () => {
     const node = follower();
     const block = child(node, 2);

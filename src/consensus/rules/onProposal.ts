@@ -32,7 +32,8 @@ export function onProposal(draft: Draft, input: ProposalReceived): void {
   }
   if (isInReach(draft.state, view, proposal.header)) holdHeader(draft, proposal.header);
   const admission = addVote(draft, signed, isVerified);
-  if (proposals.length === 0) disputeVote(draft, signed);
+  // The first proposal may have an invalid signature, while the leader's slot holds a valid one.
+  disputeVote(draft, signed);
   if (admission === "added") verifyAtQuorum(draft, signed.vote);
   draft.isDirty = true;
 }

@@ -5,7 +5,7 @@ import { repeatEverything, retry } from "../pacemaker.ts";
 import { recordOf } from "../state.ts";
 import { unreachable } from "../../runtime/assert.ts";
 
-/** Timers are never cancelled, so each function checks first whether its timer still matters. */
+/** Consensus never cancels a timer, so each function checks first whether its timer still matters. */
 export function onTimer(draft: Draft, input: TimerFired): void {
   const { timer } = input;
   if (timer.epoch !== draft.state.epoch || draft.state.phase !== "running") return;

@@ -2,7 +2,7 @@ import { headerOf, type State } from "../../consensus/state.ts";
 import type { Mesh } from "../../mesh/mesh.ts";
 import type { Certificate } from "../../protocol/Certificate.ts";
 import type * as Header from "../../protocol/Header.ts";
-import type { View } from "../../protocol/scalars.ts";
+import { View } from "../../protocol/scalars.ts";
 import * as Vote from "../../protocol/Vote.ts";
 import type { CancelTimer, Clock } from "../../runtime/clock.ts";
 import type { Members } from "../members.ts";
@@ -17,6 +17,7 @@ export interface CertificatesPorts {
   readonly deltaMs: number;
   readonly members: Members;
   readonly mesh: Pick<Mesh, "sendToAll">;
+  readonly leaderOf: (view: View) => number;
   readonly state: () => State;
 }
 
@@ -33,6 +34,8 @@ export class Certificates {
   readonly #ports: CertificatesPorts;
   readonly #notarizations = new Map<View, Outgoing>();
   #finalization: Outgoing | undefined;
+  /** The newest view whose certificate the next leader has been sent. */
+  #passedOn = 0n;
   #cancel: CancelTimer | undefined;
 
   constructor(ports: CertificatesPorts) {
@@ -40,7 +43,7 @@ export class Certificates {
   }
 
   broadcast(certificate: Certificate): void {
-    const { clock, deltaMs, state } = this.#ports;
+    const { clock, deltaMs, members, leaderOf, state } = this.#ports;
     const { vote } = certificate;
     const block = Vote.block(vote);
     // NOTAR-6: a leader may have sent its block to only a quorum.
@@ -49,6 +52,12 @@ export class Certificates {
     if (vote.kind === "nullify") {
       this.#send(outgoing);
       return;
+    }
+    if (vote.view > this.#passedOn) {
+      // The next leader must not be late, because this node's timers for its view are about to start.
+      this.#passedOn = vote.view;
+      const leader = members.peers[leaderOf(View(vote.view + 1n))];
+      if (leader !== undefined) this.#send(outgoing, [leader]);
     }
     if (vote.view <= (this.#finalization?.certificate.vote.view ?? 0n)) return;
     if (vote.kind === "notarize") this.#notarizations.set(vote.view, outgoing);
@@ -72,8 +81,7 @@ export class Certificates {
     this.#notarizations.clear();
   }
 
-  #send(outgoing: Outgoing): void {
-    const { mesh, members } = this.#ports;
-    mesh.sendToAll(members.peers, { type: "certificate", ...outgoing });
+  #send(outgoing: Outgoing, to = this.#ports.members.peers): void {
+    this.#ports.mesh.sendToAll(to, { type: "certificate", ...outgoing });
   }
 }

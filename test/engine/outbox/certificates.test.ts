@@ -8,7 +8,7 @@ import * as Header from "../../../src/protocol/Header.ts";
 import * as History from "../../../src/protocol/History.ts";
 import { GENESIS_HEIGHT, View } from "../../../src/protocol/scalars.ts";
 import * as Vote from "../../../src/protocol/Vote.ts";
-import { committee, config, epoch, membersFrom } from "../support/fourMembers.ts";
+import { committee, config, epoch, membersFrom, peerOf } from "../support/fourMembers.ts";
 import { manualClock } from "../support/manualClock.ts";
 import { certify } from "../support/signedChain.ts";
 
@@ -20,20 +20,23 @@ function setUp() {
   const context = createContext({ epoch, above: GENESIS_HEIGHT, committee, seat: 0, config });
   const state = initial(context, { header: genesis, history: History.EMPTY, certificate: undefined });
   const sent: string[] = [];
+  const toLeader: string[] = [];
   const certificates = new Certificates({
     ...{ clock, deltaMs: config.deltaMs, members: membersFrom(0), state: () => state },
+    leaderOf: (view) => Number(view % 4n),
     mesh: {
-      sendToAll: (_, message) => {
+      sendToAll: (peers, message) => {
         if (message.type !== "certificate") throw new Error(`unexpected ${message.type}`);
         const { kind, view } = message.certificate.vote;
-        sent.push(`${kind} ${String(view)}${message.header === undefined ? "" : " with header"}`);
+        const isToLeader = [...peers].join() === peerOf(Number((view + 1n) % 4n));
+        (isToLeader ? toLeader : sent).push(`${kind} ${String(view)}${message.header ? " with header" : ""}`);
       },
     },
   });
   const broadcast = (kind: Vote.VoteKind, view: number): void => {
     certificates.broadcast(certify(Vote[kind](epoch, View(BigInt(view)), Header.hash(genesis)), [0, 1, 2]));
   };
-  return { clock, certificates, sent, broadcast };
+  return { clock, sent, toLeader, broadcast };
 }
 
 describe("Certificates", () => {
@@ -57,6 +60,14 @@ describe("Certificates", () => {
     broadcast("notarize", 2);
     clock.advance(1);
     expect(sent).toEqual(["finalize 2 with header", "notarize 3 with header"]);
+  });
+
+  it("NOTAR-7: sends the first certificate of each view to the next leader at once", () => {
+    const { toLeader, broadcast } = setUp();
+    broadcast("notarize", 1);
+    broadcast("finalize", 1);
+    broadcast("finalize", 2);
+    expect(toLeader).toEqual(["notarize 1 with header", "finalize 2 with header"]);
   });
 
   it("VIEW-5: sends a certificate again when consensus repeats it", () => {
