@@ -13,6 +13,7 @@ import type { ClientSources, Policy, Preflight, ScheduledDuty } from "./duties/d
 import { classifyRevert } from "./l1/contractErrors.ts";
 import { watchHeads, type HeadHints } from "./l1/headHints.ts";
 import { createPostedBlocks, type PostedBlocks } from "./l1/postedBlock.ts";
+import { createPostedFreeze, type PostedFreeze } from "./l1/postedFreeze.ts";
 import { createL1Reader, type ClientReader } from "./l1/reader.ts";
 import { createRemoteReader } from "./l1/remoteReader.ts";
 import { askForProofs } from "./l1/askForProofs.ts";
@@ -41,6 +42,8 @@ export interface Ports {
   readonly nodes: Nodes;
   /** The latest checkpoints on all chains with a light client. */
   readonly posted: readonly PostedBlocks[];
+  /** The freezes of the light clients on all chains except this one. */
+  readonly freezes: readonly PostedFreeze[];
   readonly signer: Signer;
   /** Name of this chain's queue. */
   readonly queue: string;
@@ -79,6 +82,7 @@ export function createPorts(config: RelayerConfig, signer: Signer, clock: Clock,
     ...onChain(l1Client, config, signer),
     nodes: signedOnly(nodes, stake, domainOf(book), logger),
     posted: [createPostedBlocks(l1Client, book)],
+    freezes: [],
     queue: queueName(signer.address),
     createDuties: (sources) => createDuties({ ...sources, l1 }),
     watchHeads: (onHead) => watchHeads({ urls: config.l1WsUrls ?? [], clock, logger, onHead }),
@@ -109,7 +113,7 @@ export interface RemotePart {
   readonly ports: Ports;
 }
 
-/** Creates the ports for all other chains. Every relayer, including L1's, gets to compare all chains' checkpoints. */
+/** Creates the ports for all other chains. Every relayer, including L1's, sees all chains' checkpoints and freezes. */
 export function addRemotes(
   config: RelayerConfig,
   onL1: Ports,
@@ -118,10 +122,10 @@ export function addRemotes(
 ): { readonly ports: Ports; readonly remotes: readonly RemotePart[] } {
   const parts = config.remoteClients.map((settings) => createRemotePorts(config, settings, onL1, clock, logger));
   const posted = [...onL1.posted, ...parts.flatMap((part) => part.ports.posted)];
-  return {
-    ports: { ...onL1, posted },
-    remotes: parts.map((part) => ({ ...part, ports: { ...part.ports, posted } })),
-  };
+  const all = [onL1, ...parts.map(({ ports }) => ports)];
+  const freezes = all.map(({ l1Client, book }) => createPostedFreeze(l1Client, book));
+  const link = (ports: Ports): Ports => ({ ...ports, posted, freezes: freezes.toSpliced(all.indexOf(ports), 1) });
+  return { ports: link(onL1), remotes: parts.map((part) => ({ ...part, ports: link(part.ports) })) };
 }
 
 function createRemotePorts(
@@ -143,6 +147,7 @@ function createRemotePorts(
   const remote = createRemoteReader(remoteBook, client, stake);
   const view = {
     ...{ remote, ask: askForProofs(l1Client), lightClient: l1Book.lightClient },
+    liftFrozenAt: BigInt(settings.liftFrozenAt),
     standing: async () => ({ ...(await l1.standing()), ...(await l1.head()) }),
     numberOf: async (block: Hash) => (await l1Client.blockByHash(block))?.number,
   };
@@ -170,9 +175,9 @@ export function createSources(
   logger: Logger,
   isAdvanceAsked = (): boolean => false,
 ): ClientSources {
-  const { book, reader, stake, nodes, posted } = ports;
+  const { book, reader, stake, nodes, posted, freezes } = ports;
   return {
-    ...{ reader, stake, nodes, posted, logger },
+    ...{ reader, stake, nodes, posted, freezes, logger },
     contracts: book,
     domain: domainOf(book),
     preflight: (to, data) => preflight(ports, to, data),

@@ -64,6 +64,11 @@ const REMOTE_TABLE = {
   },
   feeCeilingGwei: { description: "maximum fee per gas on that chain", parse: gwei, default: "1" },
   minTipGwei: { description: "minimum tip on that chain", parse: gwei, default: "0.0001" },
+  liftFrozenAt: {
+    description: "lift the freeze with this `frozenAt`, although the light client on L1 is not frozen",
+    parse: integer(0, 2 ** 48),
+    default: "0",
+  },
 } as const;
 
 export type RemoteClientConfig = Values<typeof REMOTE_TABLE>;

@@ -2,7 +2,7 @@ import type { Draft } from "./drafts.ts";
 import type { ClientSources, ScheduledDuty, Sources, State } from "./duty.ts";
 import { createEvidence } from "./evidence.ts";
 import { createFollow, type FollowSources } from "./follow.ts";
-import { freeze, freezeByHistory, freezeSlashed } from "./freeze.ts";
+import { createCopyFreeze, freeze, freezeByHistory, freezeSlashed } from "./freeze.ts";
 import { Installation } from "./install.ts";
 import { recordOutage } from "./outage.ts";
 import { createPost } from "./post.ts";
@@ -37,6 +37,7 @@ export function createDuties(sources: Sources): readonly ScheduledDuty[] {
     { name: "outage", duty: recordOutage, everyRounds: INFREQUENT_ROUNDS },
     { name: "settle", duty: settle, everyRounds: INFREQUENT_ROUNDS },
     { name: "pay", duty: pay, everyRounds: INFREQUENT_ROUNDS },
+    { name: "copy freeze", duty: createCopyFreeze(installation), everyRounds: INFREQUENT_ROUNDS },
   ];
   return withSources(duties, sources);
 }
@@ -50,6 +51,7 @@ export function createRemoteDuties(sources: ClientSources, l1: FollowSources): r
     { name: "freeze", duty: freeze },
     { name: "post", duty: createPost(installation) },
     { name: "freeze by history", duty: freezeByHistory, everyRounds: 2 },
+    { name: "copy freeze", duty: createCopyFreeze(installation), everyRounds: INFREQUENT_ROUNDS },
   ];
   return withSources(duties, sources);
 }

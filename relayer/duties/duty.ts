@@ -5,6 +5,7 @@ import type { CommitteeId } from "../../src/protocol/scalars.ts";
 import type { Logger } from "../../src/runtime/logger.ts";
 import type { ClientReader, ClientState, L1Reader } from "../l1/reader.ts";
 import type { PostedBlocks } from "../l1/postedBlock.ts";
+import type { PostedFreeze } from "../l1/postedFreeze.ts";
 import type { StakeState } from "../l1/stakeState.ts";
 import type { Nodes } from "../nodes/nodes.ts";
 import type { RevertClass } from "../tx/txManager.ts";
@@ -44,6 +45,8 @@ export interface ClientSources {
   readonly nodes: Nodes;
   /** The latest checkpoints on all chains with a light client. */
   readonly posted: readonly PostedBlocks[];
+  /** The freezes of the light clients on all chains except this one. */
+  readonly freezes: readonly PostedFreeze[];
   /** Simulates a call at the newest block, for conditions that only the contract can check. */
   readonly preflight: (to: string, data: string) => Promise<Preflight>;
   /** Whether an intent of the group is planned or pending. */

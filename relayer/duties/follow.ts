@@ -11,6 +11,7 @@ import { ancestorOf } from "../nodes/nodes.ts";
 import { standalone, type Draft } from "./drafts.ts";
 import type { ClientDuty, ClientSources, State } from "./duty.ts";
 import type { Installation } from "./install.ts";
+import { decidePost } from "./post.ts";
 
 /** L1, and a client on another chain that follows it. */
 export interface FollowSources {
@@ -22,10 +23,17 @@ export interface FollowSources {
   readonly ask: L1Request;
   /** Address of the client on L1. */
   readonly lightClient: string;
+  /** The time of a freeze that the operator wants lifted although L1 does not share it, or 0. */
+  readonly liftFrozenAt: bigint;
 }
 
 /** L1 nodes serve storage proofs for the last 128 blocks. The margin leaves time to send the transaction. */
 const PROVABLE_BLOCKS = 100n;
+
+/** Whether a fork has frozen this client but not L1's. A new client is frozen too, but its `frozenAt` is 0. */
+function isFrozenAlone(own: Standing & { readonly frozenAt: bigint }, l1: Standing): boolean {
+  return own.isFrozen && own.frozenAt !== 0n && !l1.isFrozen && l1.epochShift === own.epochShift;
+}
 
 /** Whether the client cannot catch up with L1 by certificates alone. */
 export function isLeftBehind(
@@ -42,8 +50,14 @@ export function createFollow(installation: Installation, l1: FollowSources): Cli
   return async (state, sources) => {
     const { remote } = l1;
     const [own, onL1] = await Promise.all([remote.standing(), l1.standing()]);
+    // HOUSE-11: `adopt` would restore trust in a committee that is known to have forked.
+    if (isFrozenAlone(own, onL1) && own.frozenAt !== l1.liftFrozenAt) {
+      sources.logger.error("a fork has frozen this light client, but not the one on L1", { frozenAt: own.frozenAt });
+      return [];
+    }
     const isBehind = isLeftBehind(own, onL1, isHalted(state.client, state.head.time));
     const needed = new Set([state.newestCommittee, ...(isBehind && !onL1.isFrozen ? [onL1.committee] : [])]);
+    for (const id of await nextCommittee(state, sources)) needed.add(id);
     const unknown = await missing([...needed], remote);
     if (unknown.length === 0 && !isBehind) return [];
 
@@ -56,6 +70,13 @@ export function createFollow(installation: Installation, l1: FollowSources): Cli
     if (isBehind) drafts.push(...(await adopt(own, onL1, block, { l1, installation, state, sources })));
     return drafts;
   };
+}
+
+/** The committee that the client's next handover names. After an outage of the relayer, it need not be the newest. */
+async function nextCommittee(state: State, sources: ClientSources): Promise<readonly CommitteeId[]> {
+  // `adopt` must not depend on the nodes. The duty "post" reports their failures.
+  const post = await decidePost(state, sources).catch(() => undefined);
+  return post?.kind === "handover" ? [post.finalized.header.nextCommittee] : [];
 }
 
 async function missing(ids: readonly CommitteeId[], remote: RemoteReader): Promise<readonly CommitteeId[]> {

@@ -6,6 +6,7 @@ import { isHalted } from "../l1/reader.ts";
 import { standalone, type Draft } from "./drafts.ts";
 import type { ClientDuty, ClientSources, Duty, State } from "./duty.ts";
 import { findDeepFork, findFork, type Fork } from "./forks.ts";
+import type { Installation } from "./install.ts";
 
 /** FORK-1: proves to L1 that a committee contradicted itself. */
 export const freeze: ClientDuty = (state, sources) => Promise.resolve(draftsOf(state, sources, findFork(state.final)));
@@ -25,11 +26,31 @@ export const freezeByHistory: ClientDuty = async (state, sources) => {
   return draftsOf(state, sources, fork);
 };
 
-function draftsOf({ client }: State, { contracts }: ClientSources, fork: Fork | undefined): readonly Draft[] {
-  if (fork === undefined || client.frozen) return [];
-  const data = encodeFreeze(fork);
+/** FORK-3: repeats the call that froze the light client on another chain. No node may ever have seen that fork. */
+export function createCopyFreeze(installation: Installation): ClientDuty {
+  return async ({ client }, sources) => {
+    if (client.frozen) return [];
+    // One chain that is down must not hide a freeze on another.
+    const calls = await Promise.all(sources.freezes.map((each) => each.call().catch(() => undefined)));
+    const drafts: Draft[] = [];
+    for (const { data, committees } of calls.flatMap((call) => call ?? [])) {
+      // The evidence is void after a resume, and the other chain may not have adopted that yet.
+      const result = await sources.preflight(sources.contracts.lightClient, data);
+      if (result.kind === "ok") return [draftOf(data, sources)];
+      if (result.name !== "LightClientNotInstalled") continue;
+      drafts.push(...(await installation.of(committees, sources)).drafts);
+    }
+    return drafts;
+  };
+}
+
+function draftsOf({ client }: State, sources: ClientSources, fork: Fork | undefined): readonly Draft[] {
+  return fork === undefined || client.frozen ? [] : [draftOf(encodeFreeze(fork), sources)];
+}
+
+function draftOf(data: string, { contracts }: ClientSources): Draft {
   const id = keccakHash(new TextEncoder().encode(data)).slice(2, 18);
-  return [standalone(`freeze-${id}`, contracts.lightClient, data, "freeze")];
+  return standalone(`freeze-${id}`, contracts.lightClient, data, "freeze");
 }
 
 export function isThirdSlashed(committee: Committee, slashed: ReadonlySet<ValidatorId>): boolean {

@@ -1,11 +1,18 @@
-import { describe, expect, it } from "vitest";
+import { Interface, ZeroAddress } from "ethers";
+import { describe, expect, it, vi } from "vitest";
 
 import { dailyCost } from "../../../relayer/metrics/dailyCost.ts";
-import { isLeftBehind } from "../../../relayer/duties/follow.ts";
+import type { ClientSources, State } from "../../../relayer/duties/duty.ts";
+import { createFollow, isLeftBehind, type FollowSources } from "../../../relayer/duties/follow.ts";
+import { createCopyFreeze } from "../../../relayer/duties/freeze.ts";
+import { Installation } from "../../../relayer/duties/install.ts";
+import { encodeFreeze } from "../../../relayer/l1/encode.ts";
+import { findFreeze } from "../../../relayer/l1/postedFreeze.ts";
 import { HISTORY_MAX } from "../../../relayer/tx/outbox.ts";
 import type { SlotRecord } from "../../../relayer/tx/records.ts";
 import { ZERO_HASH } from "../../../src/crypto/hash.ts";
 import { CommitteeId, Height } from "../../../src/protocol/scalars.ts";
+import { TestChain } from "../support/chain.ts";
 
 const DAY = 86_400;
 
@@ -30,6 +37,60 @@ describe("HOUSE-10: L1's state is proven to a client that cannot catch up with c
     ],
   ])("%s", (_title, client, onL1, isHalted, expected) => {
     expect(isLeftBehind(client, onL1, isHalted)).toBe(expected);
+  });
+
+  it("HOUSE-11: reports a freeze that L1 does not share, and lifts it only if the operator names it", async () => {
+    const follow = async (liftFrozenAt: bigint) => {
+      const remote = {
+        standing: () => Promise.resolve({ ...own, isFrozen: true, frozenAt: 40n }),
+        isLearned: () => Promise.resolve(true),
+        noted: () => Promise.resolve(undefined),
+      };
+      const standing = () => Promise.resolve({ ...l1, time: BigInt(2 * DAY), number: 7n });
+      const duty = createFollow(new Installation(), { remote, standing, liftFrozenAt } as unknown as FollowSources);
+      const state = { client: { frozen: true }, head: { time: 0n }, newestCommittee: 2n, final: [] };
+      const error = vi.fn();
+      const sources = { contracts: { lightClient: ZeroAddress }, isOpen: () => false, logger: { error } };
+      const drafts = await duty(state as unknown as State, sources as unknown as ClientSources);
+      return [drafts.map(({ label }) => label), error.mock.calls.length];
+    };
+    expect(await follow(0n)).toEqual([[], 1]);
+    expect(await follow(39n)).toEqual([[], 1]);
+    expect(await follow(40n)).toEqual([["note-7"], 0]);
+  });
+});
+
+describe("FORK-3: the evidence of a freeze on another chain", () => {
+  const chain = new TestChain({
+    ...{ chainId: 1n, stakeTable: `0x${"00".repeat(20)}`, salt: ZERO_HASH, epochLength: 10n, l1Number: () => 1n },
+    signers: { committee: 2n, secretKeys: [new Uint8Array(32).fill(1)] },
+  });
+  chain.grow(1);
+  const data = encodeFreeze({ lower: chain.newest()!, higher: chain.newest()!, proof: undefined });
+
+  it("is found in a direct, padded or forwarded call", () => {
+    const wallet = new Interface(["function execute(address to, bytes data, bytes signature)"]);
+    for (const input of [data, `${data}ffff`, wallet.encodeFunctionData("execute", [ZeroAddress, data, "0x01"])]) {
+      expect(findFreeze(input)).toEqual({ data, committees: [2n, 2n] });
+    }
+    for (const input of ["0x", data.slice(0, 200)]) expect(findFreeze(input)).toBeUndefined();
+  });
+
+  it("is sent only if this client accepts it, after its committees are installed", async () => {
+    const copy = async (name?: string) => {
+      const of = (ids: readonly bigint[]) => Promise.resolve({ drafts: [{ data: `install ${ids.join()}` }] });
+      const sources = {
+        contracts: { lightClient: ZeroAddress },
+        freezes: [{ call: () => Promise.reject(new Error("down")) }, { call: () => Promise.resolve(findFreeze(data)) }],
+        preflight: () => Promise.resolve(name === undefined ? { kind: "ok" } : { kind: "refused", name }),
+      };
+      const duty = createCopyFreeze({ of } as unknown as Installation);
+      const drafts = await duty({ client: { frozen: false } } as State, sources as unknown as ClientSources);
+      return drafts.map((draft) => draft.data);
+    };
+    expect(await copy()).toEqual([data]);
+    expect(await copy("LightClientNotInstalled")).toEqual(["install 2,2"]);
+    expect(await copy("LightClientMisnumbered")).toEqual([]);
   });
 });
 
