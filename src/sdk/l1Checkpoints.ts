@@ -23,14 +23,14 @@ export interface LightClientCheckpointsOptions {
   readonly deployedAtBlock: number;
   /** Initial block range for log queries. The range adapts to the L1 node's limits. */
   readonly logRangeBlocks?: number;
-  /** Maximum number of L1 blocks to search. */
-  readonly searchBlocks?: number;
 }
 
-/** The ring has 64 entries; at an entry every hour, that is two and a half days of blocks. */
-const SEARCH_BLOCKS = 50_000;
+/** How far back to look for checkpoints in the ring. On L1, this covers all 64 entries at one an hour. */
+const RING_BLOCKS = 50_000;
+/** How far back to look for the latest checkpoint: 60 days of one-second blocks, after which an escrow refunds its payers. */
+const LATEST_BLOCKS = 60 * 86_400;
 
-/** Scans backwards from the L1 head until it finds a kept checkpoint below the height, or reaches the search limit. */
+/** Scans backwards from the chain's head until it finds a kept checkpoint below the height, or reaches the search limit. */
 export function lightClientCheckpoints(options: LightClientCheckpointsOptions): CheckpointSource {
   const { lightClient, deployedAtBlock } = options;
   const provider = ethersProvider(options.provider);
@@ -39,15 +39,22 @@ export function lightClientCheckpoints(options: LightClientCheckpointsOptions): 
   /** The light client's events, newest first. */
   async function* events(): AsyncGenerator<Event, void, undefined> {
     const newest = await provider.getBlockNumber();
-    const oldest = Math.max(deployedAtBlock, newest - (options.searchBlocks ?? SEARCH_BLOCKS));
     const read = (fromBlock: bigint, toBlock: bigint): Promise<Log[]> =>
       provider.getLogs({ address: lightClient, topics: [TOPICS], fromBlock, toBlock });
-    const [from, to] = [BigInt(oldest), BigInt(newest)];
-    for await (const { found } of inRanges({ from, to, isBackward: true, size, read, isRangeTooLarge })) {
-      for (const log of found.toReversed()) {
-        const parsed = abi.parseLog(log);
-        if (parsed !== null) yield { name: parsed.name, values: parsed.args.toObject() };
-      }
+    const search = (oldest: number, to: number) => {
+      const from = BigInt(Math.max(deployedAtBlock, oldest));
+      return inRanges({ from, to: BigInt(to), isBackward: true, size, read, isRangeTooLarge });
+    };
+    let isSilent = true;
+    for await (const { found } of search(newest - RING_BLOCKS, newest)) {
+      isSilent &&= found.length === 0;
+      yield* parse(found);
+    }
+    if (!isSilent) return;
+    // On a fast chain, the latest checkpoint can be older than that.
+    for await (const { found } of search(newest - LATEST_BLOCKS, newest - RING_BLOCKS - 1)) {
+      yield* parse(found);
+      if (found.length > 0) return;
     }
   }
 
@@ -77,6 +84,14 @@ export function lightClientCheckpoints(options: LightClientCheckpointsOptions): 
 interface Event {
   readonly name: string;
   readonly values: Readonly<Record<string, unknown>>;
+}
+
+/** Yields the events, newest first. */
+function* parse(logs: readonly Log[]): Generator<Event, void, undefined> {
+  for (const log of logs.toReversed()) {
+    const parsed = abi.parseLog(log);
+    if (parsed !== null) yield { name: parsed.name, values: parsed.args.toObject() };
+  }
 }
 
 function integer(value: unknown): bigint {

@@ -1,8 +1,8 @@
-import { JsonRpcProvider, Network } from "ethers";
+import { JsonRpcProvider, Network, toQuantity } from "ethers";
 import { afterEach, beforeEach, expect, it } from "vitest";
 
 import { l1Provider, lightClientCheckpoints, Height, type L1Reader } from "../../src/sdk/index.ts";
-import { ethersProvider } from "../../src/sdk/l1Provider.ts";
+import { ethersProvider, type Eip1193Provider } from "../../src/sdk/l1Provider.ts";
 import { book, CHAIN_ID, FakeL1, rangeLimit, type Reply } from "../l1/fakeL1.ts";
 
 let l1: FakeL1;
@@ -24,7 +24,7 @@ const REFUSALS: readonly (readonly [string, Reply])[] = [
   ["QuickNode", { status: 413, error: { code: -32614, message: "eth_getLogs is limited to a 2,000 range" } }],
 ];
 /** Like a wallet, this provider passes on the node's errors unchanged. */
-function wallet(url: string): L1Reader {
+function wallet(url: string): Eip1193Provider {
   return {
     request: async ({ method, params }) => {
       const body = JSON.stringify({ jsonrpc: "2.0", id: 1, method, params });
@@ -56,6 +56,19 @@ it.each(REFUSALS.flatMap(([name, refusal]) => PROVIDERS.map(([kind, open]) => [n
     if ("destroy" in provider) provider.destroy();
   },
 );
+
+it("finds a latest checkpoint that is up to 60 days of one-second blocks old", async () => {
+  const node = wallet((await l1.endpoint()).url);
+  const last = await ethersProvider(node).getBlockNumber();
+  const latestAfter = async (blocks: number): Promise<bigint | undefined> => {
+    const request: Eip1193Provider["request"] = ({ method, params }) =>
+      method === "eth_blockNumber" ? Promise.resolve(toQuantity(last + blocks)) : node.request({ method, params });
+    const source = lightClientCheckpoints({ provider: { request }, lightClient: book.lightClient, deployedAtBlock: 0 });
+    return (await source.checkpoints(Height(4n)))[0]?.height;
+  };
+  expect(await latestAfter(60 * 86_400)).toBe(5n);
+  expect(await latestAfter(60 * 86_400 + 1)).toBeUndefined();
+});
 
 it("rejects a wallet that is on the wrong chain", async () => {
   const { url } = await l1.endpoint();
