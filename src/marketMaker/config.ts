@@ -57,7 +57,7 @@ const PAIR_FIELDS = {
     parse: decimal,
   },
   amountMax: { description: "maximum tokens that a taker receives per swap", parse: decimal },
-  lockedMax: { description: "maximum tokens locked in all open swaps of the pair", parse: decimal },
+  lockedMax: { description: "maximum tokens in the pair's swaps that have not paid you yet", parse: decimal },
 } as const satisfies RecordTable;
 
 export const MARKET_MAKER_FIELDS = {

@@ -42,6 +42,7 @@ const blockSchema = z.looseObject({ hash: z.string(), number: integer, baseFeePe
 
 /** The selector is cached because ethers recomputes it for every call that it encodes. */
 const STATE_OF = expectPresent(SWAPS_ABI.getFunction("stateOf"), "a function of Swaps").selector;
+const STATE = expectPresent(LIGHT_CLIENT_ABI.getFunction("state"), "a function of the light client");
 /** A chain is considered stalled after this long without a block. Ethereum has 12-second slots and misses some. */
 const SILENCE_MS_MAX = 60_000;
 /** Gas reserved for open swaps. An account that cannot pay for more than this stops quoting. */
@@ -61,9 +62,10 @@ export class EscrowChain {
   readonly #decimals = new Map<Hex, number>();
   readonly #balances = new Map<Hex, bigint>();
   #head = { hash: "", number: 0, baseFee: 0n, readAtMs: -Infinity };
-  readonly #isLiveCall: Call;
+  readonly #clientCalls: readonly Call[];
   #ether = 0n;
   #isClientLive = false;
+  #committee = 0n;
 
   constructor(ports: EscrowChainPorts, chainId: bigint, lightClient: Hex) {
     const { name, escrow, rpc } = ports;
@@ -71,7 +73,10 @@ export class EscrowChain {
     this.name = name;
     this.chainId = chainId;
     this.escrow = escrow;
-    this.#isLiveCall = { to: lightClient, data: LIGHT_CLIENT_ABI.encodeFunctionData("isLive", [CLIENT_AGE_MAX]) };
+    this.#clientCalls = [
+      { to: lightClient, data: LIGHT_CLIENT_ABI.encodeFunctionData("isLive", [CLIENT_AGE_MAX]) },
+      { to: lightClient, data: LIGHT_CLIENT_ABI.encodeFunctionData("state") },
+    ];
     this.sender = new Sender({ ...ports, chainId });
     const provider = {
       request: ({ method, params }: { readonly method: string; readonly params?: unknown }): Promise<unknown> =>
@@ -92,6 +97,11 @@ export class EscrowChain {
   /** Whether the escrow's light client is neither stale nor frozen. */
   get isClientLive(): boolean {
     return this.#isClientLive;
+  }
+
+  /** The committee whose certificates the light client accepts. */
+  get committee(): bigint {
+    return this.#committee;
   }
 
   get ether(): bigint {
@@ -139,13 +149,14 @@ export class EscrowChain {
         data: `${STATE_OF}${id.slice(2)}${String(leg).padStart(64, "0")}`,
       })),
       ...tokens.map((token) => this.#call(token, "balanceOf", [wallet.address])),
-      this.#isLiveCall,
+      ...this.#clientCalls,
     ];
     const [ether, answers] = await Promise.all([
       callFor(rpc, integer, "eth_getBalance", [wallet.address, "latest"]),
       this.#callAll(calls),
     ]);
-    const values = z.array(integer).parse(answers);
+    const values = z.array(integer).parse(answers.slice(0, -1));
+    this.#committee = z.bigint().parse(LIGHT_CLIENT_ABI.decodeFunctionResult(STATE, String(answers.at(-1)))[2]);
     this.#ether = ether;
     this.#isClientLive = values.at(-1) === 1n;
     for (const [i, token] of tokens.entries()) this.#balances.set(token, values[sides.length + i] ?? 0n);

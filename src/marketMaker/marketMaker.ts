@@ -8,9 +8,9 @@ import { sleep, type Clock } from "../runtime/clock.ts";
 import type { Logger } from "../runtime/logger.ts";
 import type { Random } from "../runtime/random.ts";
 import type { Client } from "../sdk/client.ts";
-import { EpochReader } from "../sdk/epochReader.ts";
+import { EpochReader, NO_SIGNER } from "../sdk/epochReader.ts";
 import { lastHandoverBefore, proveClosed, provePublished, type SwapOutcome } from "../sdk/swap.ts";
-import { describeRefusal, swapId, type LegState, type Swap } from "../sdk/swapContract.ts";
+import { describeRefusal, HANDOVER_MS_MAX, swapId, type LegState, type Swap } from "../sdk/swapContract.ts";
 import { isSignedByPayer, quoteHash, swapToJson, type QuoteSide, type SignedQuoteRequest } from "../sdk/swapQuote.ts";
 import type { MarketMakerConfig, PairConfig } from "./config.ts";
 import type { EscrowChain, Side } from "./escrowChain.ts";
@@ -104,7 +104,7 @@ export class MarketMaker {
   readonly #readers = new Map<Height, EpochReader>();
   readonly #readAtMs = new WeakMap<EpochReader, number>();
   /** The latest final block that has been read. */
-  #newest = { height: Height(0n), timestamp: 0 };
+  #newest = { height: Height(0n), timestamp: 0, signer: NO_SIGNER };
   readonly #stopping = new AbortController();
 
   constructor(ports: MarketMakerPorts, settings: Settings) {
@@ -140,6 +140,16 @@ export class MarketMaker {
   /** Whether the latest known Crema block is recent. If it is not, the time that a swap has left is unknown. */
   get isCurrent(): boolean {
     return Math.abs(this.#ports.clock.wallMs() - this.#newest.timestamp) < BEHIND_MS_MAX;
+  }
+
+  /** SWAP-6: whether the chain's light client can settle new swaps, or may still be waiting for a recent handover. */
+  isClientReady(chain: EscrowChain): boolean {
+    const isHandingOver = this.#ports.clock.wallMs() - this.#newest.signer.sinceMs < HANDOVER_MS_MAX;
+    return this.#canSettle(chain) || (chain.isClientLive && isHandingOver);
+  }
+
+  #canSettle({ isClientLive, committee }: EscrowChain): boolean {
+    return isClientLive && committee >= this.#newest.signer.committee;
   }
 
   /** Polls a chain, and advances the open swaps if it has a new confirmed block. */
@@ -271,7 +281,7 @@ export class MarketMaker {
     if (this.#entries.size + this.#inquiries.size >= RECORDS_MAX) throw notReady("too many recent swaps are stored");
     if (!this.isCurrent) throw notReady("no recent Crema block is available");
     if (!chains.every(({ isAlive }) => isAlive)) throw notReady("one of the chains is stalled");
-    if (!chains.every(({ isClientLive }) => isClientLive)) throw notReady("a light client is stale or frozen");
+    if (!chains.every((each) => this.isClientReady(each))) throw notReady("a light client is stale or frozen");
     if (!chains.every(({ hasGas }) => hasGas)) throw notReady("the market maker is low on ether for gas");
 
     const sum = (amounts: readonly bigint[]): bigint => amounts.reduce((total, each) => total + each, 0n);
@@ -280,9 +290,8 @@ export class MarketMaker {
     );
     const amountsOf = (entries: readonly Entry[]): bigint[] => entries.map(({ record }) => record.swap.legs[1].amount);
     const asked = sum([...this.#inquiries].filter((each) => each.pair === pair).map((each) => each.amount));
-    const locked = sum(
-      amountsOf(own.filter(({ legs, record }) => isHeld(legs[1]) && record.swap.legs[0].token === pair.paysToken)),
-    );
+    // Tokens that a taker has received still count until the market maker is paid.
+    const locked = sum(amountsOf(own.filter(({ record }) => record.swap.legs[0].token === pair.paysToken)));
     // The balance still includes the tokens of pending locks.
     const coming = sum(amountsOf(own.filter(({ legs }) => legs[1] === undefined || legs[1] === "none")));
     if (locked + asked + amount > unit(pair.lockedMax) || coming + asked + amount > chain.balanceOf(pair.getsToken)) {
@@ -352,8 +361,8 @@ export class MarketMaker {
     this.#readers.set(above, reader);
     this.#readAtMs.set(reader, this.#ports.clock.monotonicMs());
     reader.onProgress(() => {
-      const { height, timestamp, handover } = reader;
-      if (timestamp >= this.#newest.timestamp) this.#newest = { height, timestamp };
+      const { height, timestamp, signer, handover } = reader;
+      if (timestamp >= this.#newest.timestamp) this.#newest = { height, timestamp, signer };
       // Follow the chain into the next epoch.
       if (height === handover && height === this.height) this.#read(handover);
       this.step();
@@ -433,7 +442,7 @@ export class MarketMaker {
     if (legs.includes("released")) return true;
     // `until` is a height, so without an age limit a stall of Crema would give the taker a free option on the price.
     const isFresh = this.#ports.clock.wallMs() - record.quotedAtMs <= this.#settings.quoteAgeMaxMs;
-    return isFresh && chains.every(({ isClientLive }) => isClientLive);
+    return isFresh && chains.every((chain) => this.#canSettle(chain));
   }
 
   #shouldGiveUp(entry: Entry): boolean {
@@ -562,10 +571,6 @@ function notReady(message: string): RefusalError {
 /** Whether the market maker has neither been paid nor refunded yet. */
 function isAtRisk({ legs: [taker, own] }: Entry): boolean {
   return taker !== "released" && own !== "refunded";
-}
-
-function isHeld(state: LegState | undefined): boolean {
-  return state !== "released" && state !== "refunded";
 }
 
 function resultOf([taker, own]: readonly (LegState | undefined)[]): SwapResult {

@@ -156,7 +156,7 @@ function statusServer(
   const app = fastify({ forceCloseConnections: true });
   const isReady = (): boolean =>
     maker.isCurrent &&
-    [...chains.values()].every(({ isAlive, isClientLive, hasGas }) => isAlive && isClientLive && hasGas);
+    [...chains.values()].every((chain) => chain.isAlive && chain.hasGas && maker.isClientReady(chain));
   addStatusRoutes(app, {
     registry: metrics.registry,
     isReady,
@@ -180,14 +180,14 @@ function statusServer(
           chain: name,
           blockNumber,
           isAlive: chain.isAlive,
-          isClientLive: chain.isClientLive,
+          isClientReady: maker.isClientReady(chain),
           ether: formatEther(ether),
           tokens: owned,
         };
       });
       const status = isReady()
         ? `serving; ${String(open.length)} swaps are open`
-        : "not ready: check isCurrent, and each chain's isAlive, isClientLive and ether";
+        : "not ready: check isCurrent, and each chain's isAlive, isClientReady and ether";
       return { status, open: open.length, height: String(height), isCurrent: maker.isCurrent, chains: accounts };
     },
   });

@@ -1,8 +1,9 @@
 import { keccakHash, type Hash } from "../crypto/hash.ts";
 import { IndexTree } from "../lightclient/indexTree.ts";
 import * as HandoverIndex from "../protocol/HandoverIndex.ts";
-import { Height } from "../protocol/scalars.ts";
+import { Height, NO_COMMITTEE, type CommitteeId } from "../protocol/scalars.ts";
 import type { Client } from "./client.ts";
+import { committeeAfter } from "./swapContract.ts";
 
 /** A secret that was published. */
 export interface Published {
@@ -10,6 +11,15 @@ export interface Published {
   /** Hash of the transaction that published the secret. */
   readonly hash: Hash;
 }
+
+/** The committee that signs the next block. */
+export interface Signer {
+  readonly committee: CommitteeId;
+  /** When it took over, in milliseconds since 1970, or 0 if that handover was not read. */
+  readonly sinceMs: number;
+}
+
+export const NO_SIGNER: Signer = { committee: NO_COMMITTEE, sinceMs: 0 };
 
 /** Reads and verifies namespace 0 between two handovers. Its contents decide every swap that ends at the second one. */
 export class EpochReader {
@@ -22,6 +32,7 @@ export class EpochReader {
   #published = new Map<Hash, Published>();
   #height: Height;
   #timestamp = 0;
+  #signer = NO_SIGNER;
 
   constructor(client: Pick<Client, "follow">, above: Height, epochLength: bigint) {
     this.above = above;
@@ -39,6 +50,11 @@ export class EpochReader {
   /** Timestamp of the last block read, in milliseconds since 1970. */
   get timestamp(): number {
     return this.#timestamp;
+  }
+
+  /** The committee after the last block read. */
+  get signer(): Signer {
+    return this.#signer;
   }
 
   get isWhole(): boolean {
@@ -82,6 +98,10 @@ export class EpochReader {
       }
       this.#height = height;
       this.#timestamp = Number(timestamp);
+      const committee = committeeAfter(block.header);
+      if (committee !== this.#signer.committee) {
+        this.#signer = { committee, sinceMs: committee === block.header.committee ? 0 : this.#timestamp };
+      }
       if (block.isNewest || block.transactions.length > 0 || this.isWhole) {
         for (const listener of this.#listeners) listener();
       }

@@ -2,7 +2,8 @@ import { Interface, keccak256 } from "ethers";
 
 import { toHex, fromHex, type Hex } from "../codec/hex.ts";
 import { toHash, type Hash } from "../crypto/hash.ts";
-import type { Height } from "../protocol/scalars.ts";
+import type { Header } from "../protocol/Header.ts";
+import type { CommitteeId, Height } from "../protocol/scalars.ts";
 import { SdkError } from "./errors.ts";
 import type { Eip1193Provider } from "./l1Provider.ts";
 
@@ -54,7 +55,7 @@ export type SwapFault =
   | "not-locked"
   /** The swap expires too soon to complete. */
   | "too-late"
-  /** Crema has no recent block, or the light client that would pay you is stale or frozen. */
+  /** Crema has no recent block, or a light client is stale, frozen or lacks the current committee. */
   | "stale"
   /** The provider is connected to a different chain. */
   | "wrong-chain"
@@ -127,7 +128,18 @@ export function withGasMargin(estimate: bigint): bigint {
   return (estimate * 3n) / 2n;
 }
 
-export const LIGHT_CLIENT_ABI = new Interface(["function isLive(uint256 maxAge) view returns (bool)"]);
+export const LIGHT_CLIENT_ABI = new Interface([
+  "function isLive(uint256 maxAge) view returns (bool)",
+  "function state() view returns (uint48 height, uint32 epochShift, uint32 committee, uint48 trustedUntil, uint48 freshAt, uint48 keptAt)",
+]);
+
+/** How long the relayer may take to post a new committee's handover before a light client counts as stale. */
+export const HANDOVER_MS_MAX = 30_000;
+
+/** Returns the committee that signs the block after this one. A light client with an older one rejects its certificates. */
+export function committeeAfter({ committee, nextCommittee }: Header): CommitteeId {
+  return nextCommittee > committee ? nextCommittee : committee;
+}
 
 /** Returns the id under which the escrows store a swap: keccak256(abi.encode(swap)). */
 export function swapId(swap: Swap): Hash {

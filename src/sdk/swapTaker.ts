@@ -4,6 +4,7 @@ import * as z from "zod";
 import type { Hex } from "../codec/hex.ts";
 import { toHash, type Hash } from "../crypto/hash.ts";
 import * as Views from "../api/views.ts";
+import type { CommitteeId } from "../protocol/scalars.ts";
 import { readBoundedText } from "../runtime/boundedBody.ts";
 import { sleep, systemClock } from "../runtime/clock.ts";
 import type { Client } from "./client.ts";
@@ -13,7 +14,9 @@ import type { SwapOutcome } from "./swap.ts";
 import {
   addressOf,
   CLIENT_AGE_MAX,
+  committeeAfter,
   describeRefusal,
+  HANDOVER_MS_MAX,
   LEG_STATES,
   LIGHT_CLIENT_ABI,
   SwapError,
@@ -47,7 +50,7 @@ export interface TakerOptions {
   readonly blocksMin?: number;
   /**
    * The maximum number of Crema blocks left, which limits how long the market maker can wait for a better price. Defaults
-   * to 600.
+   * to 200.
    */
   readonly blocksMax?: number;
   /** The timeout for each transaction and for the market maker. Defaults to one minute. */
@@ -57,7 +60,8 @@ export interface TakerOptions {
 }
 
 const BLOCKS_MIN = 20;
-const BLOCKS_MAX = 600;
+/** The reference market maker asks for up to 179 blocks near a handover, and your node may be a few blocks behind its node. */
+const BLOCKS_MAX = 200;
 const TIMEOUT_MS = 60_000;
 const POLL_MS = 200;
 /** How often a leg is polled after a failed transaction, in case a competing one succeeded. */
@@ -113,14 +117,11 @@ export async function lockSwap(
   if ((await legState(pays, swap, 0)) !== "none") return;
   const { escrow, token, amount } = swap.legs[0];
   const requireReady = async (): Promise<void> => {
-    await requireTime(client, swap, options);
+    const committee = await requireTime(client, swap, options);
+    const waited = await Promise.all([pays, gets].map((chain) => requireLightClient(chain, committee, options)));
+    if (waited.includes(true)) await requireTime(client, swap, options);
     if (!(await isLocked(gets, swap, 1))) {
       throw new SwapError("not-locked", "the market maker's leg is not locked in a confirmed block");
-    }
-    const [lightClient] = await read(gets, SWAPS_ABI, addressOf(gets.escrow), "LIGHT_CLIENT", []);
-    const [isLive] = await read(gets, LIGHT_CLIENT_ABI, String(lightClient), "isLive", [CLIENT_AGE_MAX]);
-    if (isLive !== true) {
-      throw new SwapError("stale", `the light client on chain ${String(gets.chainId)} is stale or frozen`);
     }
   };
   await requireReady();
@@ -247,13 +248,40 @@ function wrongTerms(reason: string): SwapError {
   return new SwapError("wrong-terms", `the market maker's terms do not match the request: the ${reason}`);
 }
 
-/** The swap must leave enough time to publish the secret, but not so much that the market maker can wait for a better price. */
+/**
+ * SWAP-6: the escrow's light client must accept this committee's certificates. Right after a handover, that takes a few
+ * seconds. Returns whether it had to wait.
+ */
+async function requireLightClient(chain: SwapChain, committee: CommitteeId, options: TakerOptions): Promise<boolean> {
+  const stale = (reason: string): SwapError =>
+    new SwapError("stale", `the light client on chain ${String(chain.chainId)} ${reason}`);
+  const [lightClient] = await read(chain, SWAPS_ABI, addressOf(chain.escrow), "LIGHT_CLIENT", []);
+  const isCurrent = async (): Promise<boolean> => {
+    const [[isLive], [, , installed]] = await Promise.all([
+      read(chain, LIGHT_CLIENT_ABI, String(lightClient), "isLive", [CLIENT_AGE_MAX]),
+      read(chain, LIGHT_CLIENT_ABI, String(lightClient), "state", []),
+    ]);
+    if (isLive !== true) throw stale("is stale or frozen");
+    return BigInt(String(installed)) >= committee;
+  };
+  if (await isCurrent()) return false;
+  const timeoutMs = Math.min(options.timeoutMs ?? TIMEOUT_MS, HANDOVER_MS_MAX);
+  await until(isCurrent, "the handover", { ...options, timeoutMs }).catch((error: unknown) => {
+    throw error instanceof TimeoutError ? stale(`lacks the current committee, ${String(committee)}`) : error;
+  });
+  return true;
+}
+
+/**
+ * SWAP-7: the swap must leave enough time to publish the secret, but not so much that the market maker can wait for a better
+ * price. Returns Crema's current committee.
+ */
 async function requireTime(
   client: Client,
   swap: Swap,
   { signal, blocksMin = BLOCKS_MIN, blocksMax = BLOCKS_MAX, timeoutMs = TIMEOUT_MS }: TakerOptions,
-): Promise<void> {
-  await withDeadline(systemClock, "the latest block", { timeoutMs, ...(signal && { signal }) }, async (ending) => {
+): Promise<CommitteeId> {
+  return withDeadline(systemClock, "the latest block", { timeoutMs, ...(signal && { signal }) }, async (ending) => {
     const { height } = await client.status({ signal: ending });
     // The status is unverified. The block proves that the height exists, and its timestamp proves that it is recent.
     for await (const { header } of client.watch({ from: height, signal: ending })) {
@@ -261,13 +289,14 @@ async function requireTime(
       if (ageMs > BLOCK_AGE_MS_MAX) throw new SwapError("stale", `the latest Crema block is ${String(ageMs)} ms old`);
       const left = swap.until - header.height;
       if (left > blocksMax) throw wrongTerms(`expiry is ${String(left)} blocks away, more than ${String(blocksMax)}`);
-      if (left >= blocksMin) return;
+      if (left >= blocksMin) return committeeAfter(header);
       throw new SwapError(
         "too-late",
         `the swap expires in ${String(left)} blocks, but ${String(blocksMin)} are required`,
       );
     }
     ending.throwIfAborted();
+    throw new SwapError("stale", "the latest Crema block is not available");
   });
 }
 

@@ -180,6 +180,45 @@ describe("a market maker during outages", () => {
     await expect(quote()).rejects.toMatchObject({ code: "not-ready" });
   });
 
+  it("SWAP-6: quotes right after a handover, but publishes only once both light clients have the new committee", async () => {
+    const { quote, run, north, south, crema, legs } = await modelMarket();
+    crema.changeAt = EPOCH_LENGTH;
+    await run(41);
+    const swap = await quote();
+    north.lockForTaker(swap);
+    south.committee = 2;
+    await run(5);
+    expect(crema.publishedAt(swap.key)).toBeUndefined();
+    north.committee = 2;
+    await run(5);
+    expect(legs(swap)).toEqual(PAID);
+  });
+
+  it("SWAP-6: does not quote while a light client has missed a committee change, even after a restart", async () => {
+    const { quote, run, north, south, crema, restart } = await modelMarket();
+    crema.changeAt = EPOCH_LENGTH;
+    north.committee = 2;
+    await run(69);
+    await expect(quote()).rejects.toMatchObject({ code: "not-ready" });
+    await run(11);
+    await restart();
+    await run(1);
+    await expect(quote()).rejects.toMatchObject({ code: "not-ready" });
+    south.committee = 2;
+    await run(1);
+    await quote();
+  });
+
+  it("SWAP-5: counts the tokens that a taker has received until the market maker is paid too", async () => {
+    const { quote, run, north, legs } = await modelMarket({ pairs: [{ ...PAIR, lockedMax: AMOUNT }] });
+    const swap = await quote();
+    north.lockForTaker(swap);
+    north.hasCommittee = false;
+    await run(5);
+    expect(legs(swap)).toEqual(["locked", "released"]);
+    await expect(quote()).rejects.toMatchObject({ code: "too-much" });
+  });
+
   it("does not quote without the gas to collect its payment", async () => {
     const { quote, run, north } = await modelMarket();
     north.ether = 0n;

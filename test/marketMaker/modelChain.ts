@@ -32,6 +32,7 @@ interface State {
 
 const STATE_OF = SWAPS_ABI.getFunction("stateOf")?.selector ?? "";
 const IS_LIVE = LIGHT_CLIENT_ABI.getFunction("isLive")?.selector ?? "";
+const STATE = LIGHT_CLIENT_ABI.getFunction("state")?.selector ?? "";
 const ids = new WeakMap<Swap, Hash>();
 
 /** Caches `swapId`, which takes half a millisecond. */
@@ -49,6 +50,8 @@ export class ModelChain {
   readonly #pool = new Map<number, TransactionLike>();
   #takers: (() => void)[] = [];
   #states: State[];
+  /** The committee that the light client reports. */
+  committee = 1;
   /** Whether the light client can check fresh certificates. */
   hasCommittee = true;
   /** False while the light client is frozen or expired. */
@@ -163,6 +166,7 @@ export class ModelChain {
       return `0x${String(LEG_STATES.indexOf(state)).padStart(64, "0")}`;
     }
     if (data.startsWith(IS_LIVE)) return this.isClientLive ? "0x1" : "0x0";
+    if (data === STATE) return `0x${[0, 1, this.committee, 0, 0, 0].map((n) => String(n).padStart(64, "0")).join("")}`;
     const encode = (type: string, value: unknown): string => AbiCoder.defaultAbiCoder().encode([type], [value]);
     const parsed = (addressOf(to) === ESCROW ? SWAPS_ABI : TOKEN_ABI).parseTransaction({ data });
     const values = parsed?.args.map(String) ?? [];

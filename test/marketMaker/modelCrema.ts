@@ -3,7 +3,7 @@ import { keccakHash, ZERO_HASH, type Hash } from "../../src/crypto/hash.ts";
 import type { Confirmation } from "../../src/lightclient/confirmation.ts";
 import { IndexTree } from "../../src/lightclient/indexTree.ts";
 import * as HandoverIndex from "../../src/protocol/HandoverIndex.ts";
-import { Epoch, Height, View, type NamespaceId } from "../../src/protocol/scalars.ts";
+import { CommitteeId, Epoch, Height, View, type NamespaceId } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import type { NamespaceContent, NamespaceTransaction } from "../../src/sdk/client.ts";
@@ -15,6 +15,8 @@ const SIGNATURE = bls.sign(new Uint8Array(32).fill(7), new Uint8Array(32));
 export class ModelCrema {
   readonly epochLength: bigint;
   resumes = 0;
+  /** The handover at which committee 2 replaces committee 1. */
+  changeAt: bigint | undefined;
   readonly #contents: (readonly NamespaceTransaction[])[] = [[]];
   readonly #places = new Map<Hash, Height>();
   readonly #times: number[] = [];
@@ -117,7 +119,9 @@ export class ModelCrema {
 
   #block(height: Height): Pick<Confirmation, "header" | "finalized"> {
     const timestamp = BigInt(expectPresent(this.#times[Number(height)], "a block"));
-    const header = { ...genesis, height, timestamp };
+    const committee = CommitteeId(height > (this.changeAt ?? height) ? 2n : 1n);
+    const nextCommittee = CommitteeId(height === this.changeAt ? 2n : 0n);
+    const header = { ...genesis, height, timestamp, committee, nextCommittee };
     const vote = { kind: "finalize", epoch: Epoch(1n), view: View(1n), block: ZERO_HASH } as const;
     return { header, finalized: { header, certificate: { vote, absent: new Uint8Array(1), signature: SIGNATURE } } };
   }

@@ -2,6 +2,8 @@ import { toBeHex } from "ethers";
 import { afterEach, describe, expect, it, vi } from "vitest";
 
 import { ZERO_HASH } from "../../src/crypto/hash.ts";
+import { MARKET_MAKER_FIELDS } from "../../src/marketMaker/config.ts";
+import { endFrom } from "../../src/marketMaker/marketMaker.ts";
 import { Height } from "../../src/protocol/scalars.ts";
 import type { Client } from "../../src/sdk/client.ts";
 import { TimeoutError } from "../../src/sdk/errors.ts";
@@ -9,6 +11,7 @@ import type { SwapOutcome } from "../../src/sdk/swap.ts";
 import {
   addressOf,
   LEG_STATES,
+  LIGHT_CLIENT_ABI,
   SWAPS_ABI,
   type LegState,
   type Swap,
@@ -41,13 +44,24 @@ function chainWith(chainId: bigint, ...states: LegState[]): SwapChain {
   return { chainId, escrow, account: taker, provider: { request } };
 }
 
-/** A node that reports height 1. That block is `ageMs` old, or never arrives. */
+/** The light client reports the given committees in order, and then repeats the last one. */
+function withCommittees(chain: SwapChain, ...committees: number[]): SwapChain {
+  const state = LIGHT_CLIENT_ABI.getFunction("state")!;
+  const request: SwapChain["provider"]["request"] = (call) => {
+    if (!JSON.stringify(call).includes(`"${state.selector}"`)) return chain.provider.request(call);
+    const committee = committees.length > 1 ? committees.shift() : committees[0];
+    return Promise.resolve(LIGHT_CLIENT_ABI.encodeFunctionResult(state, [0, 1, committee, 0, 0, 0]));
+  };
+  return { ...chain, provider: { request } };
+}
+
+/** A node that reports height 1, a handover from committee 1 to 2. That block is `ageMs` old, or never arrives. */
 function nodeWith(ageMs: number | "never"): Client {
   return {
     status: () => Promise.resolve({ height: 1n }),
     watch: async function* () {
       if (ageMs === "never") await new Promise(() => undefined);
-      else yield { header: { height: 1n, timestamp: BigInt(Date.now() - ageMs) } };
+      else yield { header: { height: 1n, committee: 1n, nextCommittee: 2n, timestamp: BigInt(Date.now() - ageMs) } };
     },
   } as unknown as Client;
 }
@@ -56,13 +70,16 @@ describe("a taker", () => {
   const chains = [chainWith(1n, "none"), chainWith(2n, "locked")] as const;
   afterEach(() => vi.restoreAllMocks());
 
-  it("rejects terms that differ from the request", async () => {
+  it("SWAP-7: rejects terms that differ from the request or expire too late", async () => {
     const quote = (offered: Swap): Promise<Swap> => {
       vi.spyOn(globalThis, "fetch").mockResolvedValue(Response.json({ swap: swapToJson(offered) }));
       const request = { pays: { chain: chains[0], token, amount: 1n }, gets: { chain: chains[1], token, amount: 1n } };
       return quoteSwap(nodeWith(0), "http://127.0.0.1/", request);
     };
     expect(await quote(swap)).toEqual(swap);
+    // The reference market maker's longest window, which starts just too close to a handover.
+    const blocks = BigInt(MARKET_MAKER_FIELDS.blocks.default);
+    for (const until of [endFrom(Height(1n), blocks / 2n, blocks), Height(201n)]) await quote({ ...swap, until });
     const [pays, gets] = swap.legs;
     const changes = [
       { chainId: 3n },
@@ -75,13 +92,24 @@ describe("a taker", () => {
       { ...swap, legs: [{ ...pays, ...change }, gets] },
       { ...swap, legs: [pays, { ...gets, ...change }] },
     ]);
-    for (const offered of [...offers, { ...swap, until: Height(602n) }]) {
+    for (const offered of [...offers, { ...swap, until: Height(202n) }]) {
       await expect(quote(offered)).rejects.toMatchObject({ code: "wrong-terms" });
     }
   });
 
   it("does not lock if a node passes off an old block as the latest", async () => {
     await expect(lockSwap(nodeWith(61_000), chains, swap)).rejects.toMatchObject({ code: "stale" });
+  });
+
+  it("SWAP-6: locks only once both light clients have the current committee", async () => {
+    const lock = (pays: number[], gets: number[], timeoutMs: number): Promise<void> => {
+      const both = [withCommittees(chains[0], ...pays), withCommittees(chains[1], ...gets)] as const;
+      return lockSwap(nodeWith(0), both, swap, { timeoutMs, pollMs: 1 });
+    };
+    await expect(lock([1], [2], 50)).rejects.toThrow("chain 1 lacks the current committee");
+    await expect(lock([2], [1], 50)).rejects.toThrow("chain 2 lacks the current committee");
+    // Only a transaction fails with this message.
+    await expect(lock([1, 1, 2], [3], 60_000)).rejects.toThrow("execution reverted");
   });
 
   it("times out if a node reports a height that does not exist", async () => {
