@@ -6,8 +6,8 @@ import type { Rpc } from "../../opstack/rpc.ts";
 export const L1_BLOCK = "0x4200000000000000000000000000000000000015";
 /** The slot in which `L1Block` stores the L1 block hash. */
 const HASH_SLOT = toBeHex(2, 32);
-/** A stand-in for `L1Block` that returns this slot for every call. Light clients only call `hash()`. */
-const CODE = "0x60025460005260206000f3";
+/** A stand-in for `L1Block` that implements `hash()`, selector 0x09bd5a60, and reverts all other calls. */
+const CODE = "0x60003560e01c6309bd5a6014601357600080fd5b60025460005260206000f3";
 
 export async function createL1Block(node: Rpc): Promise<void> {
   await node.call("anvil_setCode", [L1_BLOCK, CODE]);
