@@ -15,7 +15,8 @@ import { commandLine, positive } from "../support/commandLine.ts";
 import { gatewayPid } from "../support/gatewayPid.ts";
 import { seededRandom } from "../support/seededRandom.ts";
 import { faultsOf, readSettledSwaps } from "../support/swapLedger.ts";
-import { freezeClient, haltAndResume, readLedger, until, type Outage } from "./swap/outage.ts";
+import { HELD_SWAPS, holdSwaps } from "./swap/heldSwaps.ts";
+import { expireCommittee, freezeClient, readLedger, resume, until, type Outage } from "./swap/outage.ts";
 
 /** Epochs are short because refunds require a handover. */
 const EPOCH_BLOCKS = 150;
@@ -24,7 +25,7 @@ const TAKERS = 3;
 const REST_MS = 300;
 const GAP_MS = { least: 500, most: 4_000 };
 const AWAY_MS_MAX = 4_000;
-/** When the freeze and the halt begin, as fractions of the run. */
+/** When the freeze and the halt begin at the earliest, as fractions of the run. */
 const FREEZE_AT = 0.15;
 const HALT_AT = 0.45;
 const SETTLE_MS = 420_000;
@@ -169,23 +170,28 @@ async function attack(market: Market, chaos: Chaos, signal: AbortSignal): Promis
   const at = (part: number): Promise<void> => sleep(systemClock, Math.max(0, part * minutes * 60_000 - elapsedMs()));
   const log = (text: string): void => console.error(`${Math.round(elapsedMs() / 1_000)} s: ${text}`);
   let isDone = false;
-  const script = async (): Promise<Attack> => {
-    await at(FREEZE_AT);
-    await abandonSwap(market, signal);
-    log("freezing a light client");
-    const freeze = await freezeClient(network, chains[1]);
-    log("the light client has recovered");
-    await at(HALT_AT);
+  /** Halts the network while swaps are open, resumes it, and waits until trading has recovered. */
+  const outage = async (what: string, begin: () => Promise<void>): Promise<Outage> => {
+    const [settle] = await Promise.all([holdSwaps(market, signal), abandonSwap(market, signal)]);
     // The resume needs the validators to be running.
     await untilFree(chaos.busy, "validators");
-    await abandonSwap(market, signal);
-    log("letting the committee expire");
-    const halt = await haltAndResume(network, chains);
+    log(what);
+    await begin();
+    const result = await resume(network, chains);
     chaos.busy.delete("validators");
     log("the network has resumed");
-    await abandonSwap(market, signal);
+    await settle();
+    log("the held swaps are settled");
     const { released } = await readLedger(chains);
     await until("swaps are released again", async () => (await readLedger(chains)).released > released);
+    return result;
+  };
+  const script = async (): Promise<Attack> => {
+    await at(FREEZE_AT);
+    const freeze = await outage("freezing a light client", () => freezeClient(network, chains[1]));
+    await at(HALT_AT);
+    const halt = await outage("letting the committee expire", () => expireCommittee(network));
+    await abandonSwap(market, signal);
     await at(1);
     return { freeze, halt, seconds: Math.round(elapsedMs() / 1_000) };
   };
@@ -200,9 +206,10 @@ async function attack(market: Market, chaos: Chaos, signal: AbortSignal): Promis
 
 await withProcesses(VALIDATORS, 60 * minutes + (2 * SETTLE_MS) / 1_000, async (common) => {
   console.error(`logs are in ${common.layout.logs}`);
-  const market = await openMarket({ ...common, epochLength: EPOCH_BLOCKS }, { takers: TAKERS, isDurable: true });
+  // The last account is for `holdSwaps`.
+  const market = await openMarket({ ...common, epochLength: EPOCH_BLOCKS }, { takers: TAKERS + 1, isDurable: true });
   let isTrading = true;
-  const takers = market.takers.map((account, index) =>
+  const takers = market.takers.slice(0, TAKERS).map((account, index) =>
     createTaker(common.processes, market, {
       ...{ name: `taker-${String(index + 1)}`, account, restMs: REST_MS },
       isTrading: () => isTrading,
@@ -222,7 +229,7 @@ await withProcesses(VALIDATORS, 60 * minutes + (2 * SETTLE_MS) / 1_000, async (c
   const ledger = await readSettledSwaps(market.chains, SETTLE_MS);
   const faults = [...faultsOf(ledger), ...common.processes.unexpected.map(({ spec }) => `${spec.name} crashed`)];
   if (Object.keys(kills).length === 0) faults.push("no process was killed");
-  if (freeze.openSwaps === 0 || halt.openSwaps === 0) faults.push("an outage did not affect any swap");
+  if (Math.min(freeze.lockedSwaps, halt.lockedSwaps) < HELD_SWAPS) faults.push("too few swaps spanned an outage");
   if (faults.length > 0) process.exitCode = 1;
   const { released, refunded, halfDone, open: stuck } = ledger;
   return { released, refunded, halfDone, stuck, kills, freeze, halt, faults, seconds, seed: String(seed) };

@@ -16,6 +16,8 @@ export interface SwapLedger {
   readonly halfDone: number;
   /** At least one leg is still locked. */
   readonly open: number;
+  /** Both legs are still locked. */
+  readonly bothLocked: number;
   /** Escrows that still hold tokens. This catches locked legs whose events are missing. */
   readonly fundedEscrows: number;
 }
@@ -39,6 +41,7 @@ export function countSwaps(swaps: readonly Legs[]): Omit<SwapLedger, "fundedEscr
     refunded: count((legs) => legs.every((state) => state === "refunded" || state === undefined)),
     halfDone: count((legs) => legs.includes("released") && legs.some((state) => state !== "released")),
     open: count((legs) => legs.includes("locked")),
+    bothLocked: count((legs) => legs.every((state) => state === "locked")),
   };
 }
 

@@ -20,15 +20,14 @@ const TIMEOUT_MS = 240_000;
 /** The fork uses a view far in the future, so that its signatures do not get the validators slashed. */
 const VIEWS_AHEAD = 1_000_000n;
 const STANDSTILL_MS = 4_000;
-const FROZEN_MS = 15_000;
-const INCLUSION_MS = 2_000;
+export const INCLUSION_MS = 2_000;
 const QUORUM = 3;
 
 /** An outage as it was observed on the chains. */
 export interface Outage {
   readonly seconds: number;
-  /** Swaps with locked tokens during the outage. */
-  readonly openSwaps: number;
+  /** Swaps with both legs locked while the network stood still. */
+  readonly lockedSwaps: number;
 }
 
 export async function until(what: string, holds: () => Promise<boolean>): Promise<void> {
@@ -67,8 +66,8 @@ async function pass({ l1, chain }: LocalNetwork, days: number): Promise<void> {
   await chain.mine(4);
 }
 
-/** Freezes one chain's light client with a fork that all validators sign. One L1 day later, the relayer lifts the freeze. */
-export async function freezeClient(network: LocalNetwork, chain: LocalChain): Promise<Outage> {
+/** Freezes one chain's light client with a fork that all validators sign, and waits until the relayer has copied it to L1. */
+export async function freezeClient(network: LocalNetwork, chain: LocalChain): Promise<void> {
   const { name, chainId, node, book } = chain;
   const { book: l1Book, layout, validators } = network;
   const reader = await network.client(0);
@@ -98,25 +97,28 @@ export async function freezeClient(network: LocalNetwork, chain: LocalChain): Pr
     return isFrozen();
   });
   client.close();
-  const startedMs = systemClock.monotonicMs();
-  await sleep(systemClock, FROZEN_MS);
-  const { open } = await readLedger([chain]);
-  await pass(network, 1.1);
-  await until(`the light client on ${name} has adopted L1's state`, async () => !(await isFrozen()));
-  return { seconds: secondsSince(startedMs), openSwaps: open };
+  const onL1 = lightClientAt(l1Book.lightClient, network.l1.provider);
+  await until("the light client on L1 is frozen", () => onL1.isFrozen());
+}
+
+/**
+ * Advances L1's clock until the committee has expired there. The other chains keep the real time: block timestamps come from
+ * the validators' clocks, so on a chain that is 15 days ahead, `lock` would consider the light client stale forever.
+ */
+export function expireCommittee(network: LocalNetwork): Promise<void> {
+  return pass(network, 15);
 }
 
 async function statusOf(url: string) {
   return Views.status.parse(await (await fetch(`${url}/v1/status`)).json());
 }
 
-/** Advances L1's clock until the committee has expired and the network halts. A new committee then resumes it. */
-export async function haltAndResume(network: LocalNetwork, chains: readonly LocalChain[]): Promise<Outage> {
+/** Waits until the network has halted, and has a new committee resume it. */
+export async function resume(network: LocalNetwork, chains: readonly LocalChain[]): Promise<Outage> {
   const { validators, stakers, book, l1, layout } = network;
   const client = lightClientAt(book.lightClient, l1.provider);
   const { epochShift: before } = await client.state();
   const urls = validators.map(({ apiUrl }) => apiUrl);
-  await pass(network, 15);
   const startedMs = systemClock.monotonicMs();
   let previous = "";
   // The resume keeps all final blocks, so every validator must have the latest one.
@@ -129,7 +131,7 @@ export async function haltAndResume(network: LocalNetwork, chains: readonly Loca
   });
 
   // A sequencer that restarts during the halt cannot confirm a block and serves nothing, so read from the nodes.
-  const { open } = await readLedger(chains.map((chain) => ({ ...chain, rpcUrl: chain.node.url })));
+  const { bothLocked } = await readLedger(chains.map((chain) => ({ ...chain, rpcUrl: chain.node.url })));
   await stakers.rotate();
   const committee = await stakers.newestCommittee();
   await pass(network, 2.1);
@@ -149,5 +151,5 @@ export async function haltAndResume(network: LocalNetwork, chains: readonly Loca
     });
     other.close();
   }
-  return { seconds: secondsSince(startedMs), openSwaps: open };
+  return { seconds: secondsSince(startedMs), lockedSwaps: bothLocked };
 }
