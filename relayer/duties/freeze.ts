@@ -31,7 +31,10 @@ export function createCopyFreeze(installation: Installation): ClientDuty {
   return async ({ client }, sources) => {
     if (client.frozen) return [];
     // One chain that is down must not hide a freeze on another.
-    const calls = await Promise.all(sources.freezes.map((each) => each.call().catch(() => undefined)));
+    const skip = (error: unknown): undefined => {
+      sources.logger.warn("failed to look for a freeze on another chain", { error });
+    };
+    const calls = await Promise.all(sources.freezes.map((each) => each.call().catch(skip)));
     const drafts: Draft[] = [];
     for (const { data, committees } of calls.flatMap((call) => call ?? [])) {
       // The evidence is void after a resume, and the other chain may not have adopted that yet.

@@ -12,6 +12,7 @@ import { HISTORY_MAX } from "../../../relayer/tx/outbox.ts";
 import type { SlotRecord } from "../../../relayer/tx/records.ts";
 import { ZERO_HASH } from "../../../src/crypto/hash.ts";
 import { CommitteeId, Height } from "../../../src/protocol/scalars.ts";
+import { silentLogger } from "../../../src/runtime/logger.ts";
 import { TestChain } from "../support/chain.ts";
 
 const DAY = 86_400;
@@ -81,6 +82,7 @@ describe("FORK-3: the evidence of a freeze on another chain", () => {
       const of = (ids: readonly bigint[]) => Promise.resolve({ drafts: [{ data: `install ${ids.join()}` }] });
       const sources = {
         contracts: { lightClient: ZeroAddress },
+        logger: silentLogger,
         freezes: [{ call: () => Promise.reject(new Error("down")) }, { call: () => Promise.resolve(findFreeze(data)) }],
         preflight: () => Promise.resolve(name === undefined ? { kind: "ok" } : { kind: "refused", name }),
       };
