@@ -195,12 +195,13 @@ async function attack(market: Market, chaos: Chaos, signal: AbortSignal): Promis
     await at(1);
     return { freeze, halt, seconds: Math.round(elapsedMs() / 1_000) };
   };
-  const [result] = await Promise.all([
-    script().finally(() => {
-      isDone = true;
-    }),
-    killing(chaos, () => isDone),
-  ]);
+  const killed = killing(chaos, () => isDone);
+  // If the script fails, the last victims must return first, or their errors at shutdown would hide the cause.
+  const scripted = script().finally(() => {
+    isDone = true;
+    return killed;
+  });
+  const [result] = await Promise.all([scripted, killed]);
   return result;
 }
 
