@@ -37,9 +37,9 @@ export function createEpochCommittees(
     if (known.size > CACHED_EPOCHS_MAX && oldest !== undefined) known.delete(oldest);
   }
 
-  /** The latest known entry at or before an epoch. */
-  function lastKnown(epoch: Epoch): EpochCommittee | undefined {
-    const earlier = [...known.values()].filter((active) => active.epoch <= epoch);
+  /** The latest known entry at or before an epoch, since the last resume. No handover leads across a resume. */
+  function lastKnown(epoch: Epoch, epochShift: bigint): EpochCommittee | undefined {
+    const earlier = [...known.values()].filter((active) => active.epoch <= epoch && active.epochShift === epochShift);
     return earlier.reduce<EpochCommittee | undefined>(
       (a, b) => (a === undefined || b.epoch > a.epoch ? b : a),
       undefined,
@@ -60,9 +60,10 @@ export function createEpochCommittees(
   }
 
   async function learnUpTo(epoch: Epoch): Promise<EpochCommittee | undefined> {
-    learn(await committees.activeCommittee());
+    const onL1 = await committees.activeCommittee();
+    learn(onL1);
     for (;;) {
-      const from = lastKnown(epoch);
+      const from = lastKnown(epoch, onL1.epochShift);
       if (from === undefined || from.epoch === epoch) return from;
       await askHandovers(Epoch(from.epoch - 1n), (handovers, endpoint) => follow(from, handovers, endpoint));
     }

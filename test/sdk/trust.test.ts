@@ -201,6 +201,19 @@ describe("SDK-10: a committee proves nothing past its own handover", () => {
     expect(await faultOf(newest, lateTrust)).toBeUndefined();
     expect(await faultOf(finalize(chain.at(1).header, first), lateTrust)).toEqual({ code: "epoch-too-old", epoch: 1n });
   });
+
+  it("and the client does not wait for the handover of an epoch that a resume cut short", async () => {
+    const chain = chainOf(EPOCH_LENGTH + 1);
+    let active = await both.activeCommittee();
+    const source = { ...both, activeCommittee: () => Promise.resolve(active) };
+    const trust = trustOf(source, GENESIS_MS + 60_000, endpointsWith());
+    expect(await faultOf(finalize(chain.at(1).header, first), trust)).toBeUndefined();
+    // The network resumed in epoch 3, and L1 has already reached epoch 5.
+    active = { epoch: Epoch(5n), committee: CommitteeId(2n), epochShift: 3n };
+    const resumed = finalize({ ...chain.tip.header, epoch: Epoch(4n) }, second);
+    // SDK-6 then proves the block with the latest finalization.
+    expect(await faultOf(resumed, trust)).toEqual({ code: "epoch-too-old", epoch: 4n });
+  });
 });
 
 describe("lying and honest endpoints together", () => {
