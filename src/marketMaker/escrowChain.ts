@@ -42,7 +42,6 @@ const blockSchema = z.looseObject({ hash: z.string(), number: integer, baseFeePe
 
 /** The selector is cached because ethers recomputes it for every call that it encodes. */
 const STATE_OF = expectPresent(SWAPS_ABI.getFunction("stateOf"), "a function of Swaps").selector;
-const STATE = expectPresent(LIGHT_CLIENT_ABI.getFunction("state"), "a function of the light client");
 /** A chain is considered stalled after this long without a block. Ethereum has 12-second slots and misses some. */
 const SILENCE_MS_MAX = 60_000;
 /** Gas reserved for open swaps. An account that cannot pay for more than this stops quoting. */
@@ -156,9 +155,10 @@ export class EscrowChain {
       this.#callAll(calls),
     ]);
     const values = z.array(integer).parse(answers.slice(0, -1));
-    this.#committee = z.bigint().parse(LIGHT_CLIENT_ABI.decodeFunctionResult(STATE, String(answers.at(-1)))[2]);
     this.#ether = ether;
     this.#isClientLive = values.at(-1) === 1n;
+    // The committee is the third word of the state.
+    this.#committee = integer.parse(`0x${String(answers.at(-1)).slice(2 + 2 * 64, 2 + 3 * 64)}`);
     for (const [i, token] of tokens.entries()) this.#balances.set(token, values[sides.length + i] ?? 0n);
     this.#head = {
       hash: block.hash,
