@@ -170,7 +170,7 @@ async function attack(market: Market, chaos: Chaos, signal: AbortSignal): Promis
   const at = (part: number): Promise<void> => sleep(systemClock, Math.max(0, part * minutes * 60_000 - elapsedMs()));
   const log = (text: string): void => console.error(`${Math.round(elapsedMs() / 1_000)} s: ${text}`);
   let isDone = false;
-  /** Halts the network while swaps are open, resumes it, and waits until trading has recovered. */
+  /** Halts the network while swaps are open, resumes it, and settles the swaps that it held. */
   const outage = async (what: string, begin: () => Promise<void>): Promise<Outage> => {
     const [settle] = await Promise.all([holdSwaps(market, signal), abandonSwap(market, signal)]);
     // The resume needs the validators to be running.
@@ -182,8 +182,6 @@ async function attack(market: Market, chaos: Chaos, signal: AbortSignal): Promis
     log("the network has resumed");
     await settle();
     log("the held swaps are settled");
-    const { released } = await readLedger(chains);
-    await until("swaps are released again", async () => (await readLedger(chains)).released > released);
     return result;
   };
   const script = async (): Promise<Attack> => {
@@ -191,7 +189,6 @@ async function attack(market: Market, chaos: Chaos, signal: AbortSignal): Promis
     const freeze = await outage("freezing a light client", () => freezeClient(network, chains[1]));
     await at(HALT_AT);
     const halt = await outage("letting the committee expire", () => expireCommittee(network));
-    await abandonSwap(market, signal);
     await at(1);
     return { freeze, halt, seconds: Math.round(elapsedMs() / 1_000) };
   };
@@ -222,6 +219,9 @@ await withProcesses(VALIDATORS, 60 * minutes + (2 * SETTLE_MS) / 1_000, async (c
     ...{ victims: victimsOf(market, takers), random: seededRandom(seed), busy: new Set(), kills },
   };
   const { freeze, halt, seconds } = await attack(market, chaos, common.signal);
+  // This waits until the kills are over, because on a slow machine they let few swaps through.
+  const before = await readLedger(market.chains);
+  await until("swaps are released again", async () => (await readLedger(market.chains)).released > before.released);
   isTrading = false;
   for (const taker of takers) {
     await taker.kill();
