@@ -64,6 +64,7 @@ function attackName(text: string): string {
 }
 
 interface Experience {
+  readonly p50: number;
   readonly p99: number;
   readonly lost: number;
 }
@@ -91,7 +92,7 @@ async function experience(clients: readonly Client[], forSeconds: number): Promi
     return submit(client, user, (number * 1_000) / SUBMISSIONS_PER_SECOND);
   });
   await Promise.all(submissions);
-  return { p99: Math.round(percentile(latenciesMs, 0.99)), lost };
+  return { p50: Math.round(percentile(latenciesMs, 0.5)), p99: Math.round(percentile(latenciesMs, 0.99)), lost };
 }
 
 async function untilCalm(clients: readonly Client[]): Promise<void> {
@@ -197,12 +198,12 @@ async function measure(network: LocalNetwork, { name, attack, target, sink }: Ru
     if (!attacker.connected) throw new Error(`the attacker ended during ${name}`);
     return experienced;
   };
-  const { p99: p99Quiet } = await under(sink);
-  const { p99: p99Attacked, lost } = await under(target);
+  const { p50: p50Quiet, p99: p99Quiet } = await under(sink);
+  const { p50: p50Attacked, p99: p99Attacked, lost } = await under(target);
   attacker.disconnect();
   await once(attacker, "exit");
   const nodesDown = (await raise(network, present)) + gatewayFaults(present) - faultsBefore;
-  return { attack: name, by: attack.by, p99Quiet, p99Attacked, nodesDown, lost };
+  return { attack: name, by: attack.by, p50Quiet, p50Attacked, p99Quiet, p99Attacked, nodesDown, lost };
 }
 
 await onNetwork(

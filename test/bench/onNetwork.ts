@@ -30,6 +30,7 @@ export function onNetwork(
       clusterChanges,
     });
     await Promise.all(network.validators.map(({ apiUrl }) => untilReady(apiUrl, control.signal)));
+    common.progress.step();
     return measure(network, control);
   });
 }
