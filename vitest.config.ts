@@ -4,7 +4,7 @@ import { BaseSequencer, type TestSpecification } from "vitest/node";
 /** Tests in these folders start processes or run whole networks. */
 const LONG = /\/test\/(chaos|integration|page|relayer|simulation)\//;
 
-/** Long files begin first, so that no worker is left with one at the end. */
+/** Starts slow files first, so that no worker finishes much later than the others. */
 class LongFilesFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const { long = [], short = [] } = Object.groupBy(await super.sort(files), ({ moduleId }) =>
@@ -18,7 +18,7 @@ export default defineConfig({
   test: {
     include: ["test/**/*.test.ts"],
     exclude: ["test/contracts/**", "node_modules/**"],
-    // Real processes, key derivation and simulation need room; no test asserts a time.
+    // Generous timeouts, because processes, key derivation and simulations are slow. No test depends on timing.
     testTimeout: 120_000,
     hookTimeout: 120_000,
     pool: "forks",

@@ -77,8 +77,8 @@ abstract contract LightClient is ILightClient {
     /// @dev Returns the lowest committee id that would still be trusted if the client froze now.
     function _nextTrusted() internal view virtual returns (uint64);
 
-    /// @dev The next committee must be the newest one that existed in the header's L1 block, so that no committee can keep itself
-    /// in office or choose its successor.
+    /// @dev The next committee must be the newest one that existed in the header's L1 block, so that no committee can
+    /// refuse to hand over or choose its successor.
     function _checkHandover(Header calldata header) internal view virtual {
         uint64 next = header.nextCommittee;
         if (next < header.committee) revert LightClientNextCommitteeTooOld(next, header.committee);

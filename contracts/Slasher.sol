@@ -10,8 +10,8 @@ import {Domain} from "./types/Domain.sol";
 /// @title Slasher
 /// @notice See `ISlasher`.
 ///
-/// WHY A SUM PROVES EACH SIGNATURE. The two statements differ, and every key in the three lists has a proof of
-/// possession. The sum therefore requires a signature from each key, and a rogue key cannot cancel out an honest one.
+/// One sum proves every signature, because the two statements differ and every key in the three lists has a proof of
+/// possession. For the same reason, a rogue key cannot cancel out an honest one.
 contract Slasher is ISlasher {
     IStakeTable public immutable STAKE_TABLE;
     IL1LightClient public immutable LIGHT_CLIENT;

@@ -19,24 +19,24 @@ import {Register} from "./types/Register.sol";
 /// @notice Stake, validators, voting keys, seats and committees. `IStakeTable.sol` documents each function, setting and
 /// struct. U is the unbonding period.
 ///
-/// ACCESS. Operators manage their own validators, delegators manage their own stake, and only `SLASHER` can slash.
+/// Operators manage their own validators, delegators manage their own stake, and only `SLASHER` can slash.
 /// Anyone can call the other functions. `withdraw` and `withdrawBond` pay the owner, regardless of the caller.
 ///
-/// STAKE. This contract holds all tokens. A validator's pool has `assets`, and its delegators own `shares` of them.
+/// This contract holds all tokens. A validator's pool has `assets`, and its delegators own `shares` of them.
 /// Stake that leaves the pool becomes a ticket: an amount of tokens that is due U later. The operator's bond is a
 /// separate deposit, which gives no weight in a committee and can be paid back U after the validator's exit.
 ///
-/// SLASHING. A slash takes the whole bond and a part of the stake, both in the pool and in tickets that are not due
+/// A slash takes the whole bond and a part of the stake, both in the pool and in tickets that are not due
 /// yet. `slash` freezes that stake and records f, its fraction of the committee's stake. U later, the sum of all f
 /// around that time is final. Then `settle` takes three times this sum from the pool, within the limits in
 /// `_penaltyAt`, and `withdraw` takes the same fraction of each ticket. So a small validator's isolated mistake costs
 /// little, but validators that offend together with a third of the stake lose everything.
 ///
-/// COMMITTEES. Validators take and leave the 100 seats at any time. Once a day, or earlier after a slash, `rotate`
+/// Validators take and leave the 100 seats at any time. Once a day, or earlier after a slash, `rotate`
 /// turns the seated validators into the next committee, with weights in proportion to their stake. It emits the list of
 /// members and stores only its commitment.
 ///
-/// LOOPS run over the 100 seats or, in `reward` and `list`, over a list that the caller supplies.
+/// Loops run over the 100 seats or, in `reward` and `list`, over a list that the caller supplies.
 contract StakeTable is IStakeTable {
     using Checkpoints for Checkpoints.Trace208;
     using CommitteeLib for bytes;
@@ -80,7 +80,7 @@ contract StakeTable is IStakeTable {
     /// @dev Creation time and stake of the last daily committee. Early rotations after a slash do not update them.
     uint48 private _rotatedAt;
     uint120 private _committeeStake;
-    /// @dev Whether a validator was slashed since the newest committee was made.
+    /// @dev Whether a validator was slashed since the newest committee was created.
     bool private _mayRotateEarly;
     uint48 private _ticketCount;
     uint32 public validatorCount;
@@ -312,8 +312,8 @@ contract StakeTable is IStakeTable {
         _requireTime(due.unlockAt);
         Validator storage self = _validators[due.id];
         uint256 burned;
-        // A slash hits the tickets that were opened before it and are not due yet. A ticket from the same second was opened before
-        // it, because a slash freezes the pool.
+        // A slash applies to the tickets that were opened before it and are not due yet. A ticket from the same second
+        // was opened before it, because a slash freezes the pool.
         if (due.openedAt <= self.slashedAt && self.slashedAt < due.unlockAt) {
             if (!self.settled) revert StakeTableNotSettled(due.id);
             burned = Math.mulDiv(due.amount, self.penalty, WAD, Math.Rounding.Ceil);
@@ -336,7 +336,7 @@ contract StakeTable is IStakeTable {
             // would make shares too expensive.
             if (self.exitedAt != 0 || self.slashedAt != 0 || self.assets < MIN_SEAT_STAKE) continue;
 
-            // First the delegators' part raises the price of a share. Then the commission buys shares at that price.
+            // The delegators' part raises the share price first, and the commission then buys shares at that price.
             uint256 commission = (amount * _commissionOf(self)) / BASIS_POINTS;
             uint256 minted = _toShares(commission, self.assets + amount - commission, self.shares);
             self.assets = (self.assets + amount).toUint128();
@@ -484,8 +484,8 @@ contract StakeTable is IStakeTable {
         return endedAt == 0 || block.timestamp < endedAt + UNBONDING;
     }
 
-    /// @dev f: the stake that a slash would hit now, which is the pool and all tickets that are not due yet, divided by the stake
-    /// of the last daily committee.
+    /// @dev f: the stake that a slash would affect now, which is the pool and all tickets that are not due yet, divided
+    /// by the stake of the last daily committee.
     function _fractionOf(uint32 id) private view returns (uint256) {
         // Count the tickets opened within the last U. An exit makes some of them due earlier, but never while the
         // validator can still be slashed.

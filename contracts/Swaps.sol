@@ -17,7 +17,7 @@ import {Header} from "./types/Header.sol";
 contract Swaps is ISwaps, ReentrancyGuardTransient {
     using SafeERC20 for IERC20;
 
-    /// @dev If the light client is staler than this, its committee has expired and `release` would fail.
+    /// @dev If the light client has not advanced for this long, its committee has expired and `release` would fail.
     uint256 private constant LOCK_AGE_MAX = 14 days;
     uint256 private constant RETURN_AGE = 60 days;
     /// @dev How far `until` may be ahead of the light client, in blocks. This is several days even on the fastest

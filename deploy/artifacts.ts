@@ -27,7 +27,7 @@ const outputSchema = z.object({ output: z.object({ sources: z.record(z.string(),
 
 export function readArtifact(name: ContractName): Artifact {
   const [file] = globSync(`contracts/{,examples/}${name}.sol/${name}.json`, { cwd: fileURLToPath(ARTIFACTS) });
-  if (file === undefined) throw new Error(`Hardhat has not compiled ${name}: npm run build`);
+  if (file === undefined) throw new Error(`Hardhat has not compiled ${name}: run \`npm run build\``);
   return artifactSchema.parse(readJson(file));
 }
 

@@ -235,7 +235,7 @@ addAccountOptions(addRemoteOptions(program.command("remote")))
   .description(
     "deploys a light client and the contracts that use it on another chain, such as an OP Stack chain, and writes their address book",
   )
-  .requiredOption("--chain-id <id>", "chain id of that chain", wholeNumber)
+  .requiredOption("--chain-id <id>", "chain id of the other chain", wholeNumber)
   .option(
     "--l1-block <address>",
     "contract on that chain that provides the newest L1 block hash",

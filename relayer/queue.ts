@@ -96,7 +96,7 @@ export interface IntentWorkerOptions {
   readonly queue: string;
   /** Stores an intent, and returns its status. */
   readonly offer: (intent: Intent, askedAtMs: number) => Promise<IntentStatus>;
-  /** Time between two checks of a pending intent. */
+  /** Interval between checks of a pending intent. */
   readonly pollMs: number;
   readonly clock: Clock;
   readonly logger: Logger;

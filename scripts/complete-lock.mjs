@@ -1,6 +1,6 @@
 // Run after `npm install` changed package-lock.json: `node scripts/complete-lock.mjs`.
 //
-// A registry that lacks some optional platform packages makes npm write a lock that npm >= 11 then refuses
+// If the registry lacks some optional platform packages, npm writes a lockfile that npm 11 rejects
 // ("Missing: <package>@ from lock file"). This adds a stub entry for each of them. Idempotent.
 import { readFileSync, writeFileSync } from "node:fs";
 

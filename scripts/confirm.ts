@@ -1,5 +1,5 @@
 /**
- * From a user's transaction to a confirmation that a contract on L1 has verified: docs/integration.md, step by step.
+ * Follows docs/integration.md step by step: submits a transaction and verifies its confirmation on L1.
  *
  *   node scripts/confirm.ts <network.json of `npm start`>
  */
@@ -20,14 +20,13 @@ const [path = "network.json"] = process.argv.slice(2);
 const network = readNetworkFile(path);
 const { lightClient, deployedAtBlock } = network;
 
-// 1. Submit, and have the confirmation.
+// 1. Submit a transaction and wait for its confirmation.
 const provider = new JsonRpcProvider(network.l1Url);
 const client = await clientFromNetworkFile(path);
 
-// The namespace is the chain id of the transaction; raw bytes go with client.submit(NamespaceId(4242n), bytes).
+// The namespace is the transaction's chain id. To submit raw bytes, use client.submit(NamespaceId(4242n), bytes).
 const user = new Wallet(Wallet.createRandom().privateKey);
-// It waits until the transaction is final, and verifies that against the committee that L1 names. A node can withhold,
-// but not lie.
+// Waits for finality and verifies it against the committee on L1. A node can withhold a response, but not forge one.
 const { namespace, hash, confirmation } = await client.submitEthereum(user, {
   chainId: 4242n,
   nonce: 0,
@@ -41,15 +40,15 @@ console.log(
   `final          ${hash} of namespace ${String(namespace)}, at height ${String(confirmation.header.height)}`,
 );
 
-// 2. Derive your chain: every block from a height on, with all of your namespace or proof that it has nothing.
+// 2. Derive your chain. Each block comes with all of your transactions, or a proof that there are none.
 const { height, parent, l1Number } = confirmation.header;
 let state: Position = { height: Height(height - 1n), blockHash: parent, l1Number };
 for await (const block of client.follow(namespace, { from: height })) {
-  // Your own contract's deposits and forced transactions, as far as you have read a finalized L1.
+  // Your contract's deposits and forced transactions, up to the last finalized L1 block that you have read.
   const l1: L1Entries = { upTo: block.header.l1Number, entries: [] };
   const step = WithoutSequencer.apply(state, block, l1);
-  console.log(`derived        ${String(step.input.length)} transaction of block ${String(block.header.height)}`);
-  state = step.state; // store it: you continue from here after a restart
+  console.log(`derived        ${String(step.input.length)} transaction(s) in block ${String(block.header.height)}`);
+  state = step.state; // persist this, so that you can resume after a restart
   if (state.height >= height) break;
 }
 
@@ -62,7 +61,7 @@ for (;;) {
     await verifier.verifyTransaction(proof.block, proof.namespace, proof.transaction);
     break;
   } catch (error) {
-    // The latest checkpoint is replaced by the next one, and then another proof is needed.
+    // A newer checkpoint invalidates the proof, so build a new one.
     const isReplaced = isError(error, "CALL_EXCEPTION") && error.revert?.name === "ConfirmationUnknownCheckpoint";
     if (!isReplaced && !(error instanceof NotCheckpointedError)) throw error;
     await new Promise((resolve) => setTimeout(resolve, 1_000));

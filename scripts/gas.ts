@@ -8,8 +8,8 @@ import { measureRemote } from "./gas/remote.ts";
 import { measureSwaps } from "./gas/swaps.ts";
 
 /**
- * `npm run gas` measures what the contracts cost on L1 under the rules of Osaka, prints it, and writes the snapshot and the table
- * in `docs/gas.md`. Keys, times and blocks are always the same, so a run changes neither unless the contracts changed.
+ * `npm run gas` measures what the contracts cost on L1 under Osaka rules, prints the figures, and writes the snapshot
+ * and the table in `docs/gas.md`. Keys, times and blocks are fixed, so the figures change only when the contracts do.
  */
 const SNAPSHOT = new URL("../test/snapshots/gas.json", import.meta.url);
 const DOCUMENT = new URL("../docs/gas.md", import.meta.url);
@@ -34,7 +34,7 @@ const BARS: Readonly<Record<string, number>> = {
 const FIRST_BLOCK_AT = Date.parse("2040-01-01T00:00:00Z") / 1000;
 const BLOCK_SECONDS = 12;
 
-/** A chain whose blocks are twelve seconds apart, however long this machine takes. */
+/** A chain whose blocks are twelve seconds apart, regardless of this machine's speed. */
 async function createSteadyChain(): Promise<Connection> {
   const connection = await network.create({
     network: "osaka",
@@ -63,7 +63,7 @@ function tableOf(measured: Measurements): string {
     const isMissed = bar !== undefined && osaka > bar;
     return `| \`${name}\` | ${grouped(osaka)} | ${bar === undefined ? "" : grouped(bar)}${isMissed ? ", **missed**" : ""} |`;
   });
-  return ["| case | gas | bar |", "| --- | ---: | ---: |", ...rows].join("\n");
+  return ["| case | gas | limit |", "| --- | ---: | ---: |", ...rows].join("\n");
 }
 
 function grouped(value: number): string {
@@ -80,5 +80,5 @@ console.log(text);
 writeFileSync(SNAPSHOT, `${text}\n`);
 const document = readFileSync(DOCUMENT, "utf8");
 const [from, to] = [document.indexOf(BEGIN), document.indexOf(END)];
-if (from < 0 || to < from) throw new Error("docs/gas.md has no place for the table");
+if (from < 0 || to < from) throw new Error("docs/gas.md is missing the table markers");
 writeFileSync(DOCUMENT, `${document.slice(0, from)}${BEGIN}\n\n${tableOf(sorted)}\n\n${document.slice(to)}`);

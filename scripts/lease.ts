@@ -1,5 +1,5 @@
 /**
- * Guaranteed bandwidth for a namespace: docs/integration.md, the part on leases.
+ * Leases bandwidth for a namespace. See "Lease bandwidth" in docs/integration.md.
  *
  *   node scripts/lease.ts <network.json of `npm start`>
  */
@@ -24,7 +24,7 @@ const tomorrow = BigInt(Math.floor(Date.now() / 86_400_000)) + 1n;
 const days = [tomorrow, tomorrow + 6n] as const; // the first and the last day
 const bytesPerSecond = 10_000n;
 const cost = await leases.quote(bytesPerSecond, ...days);
-// Only on a test network: elsewhere, the account needs to have the tokens.
+// Minting works only on a test network. Elsewhere, the account must already hold the tokens.
 await (await token.mint(account.address, cost)).wait();
 await (await token.approve(network.leases, cost)).wait();
 const taken = await leases.lease(namespace, submitterOf(seed), bytesPerSecond, ...days, cost);

@@ -13,7 +13,7 @@ import ts from "typescript";
  */
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
-/** Source maps have paths relative to this folder, so the package is only reproducible if it is always the same one. */
+/** Source maps have paths relative to this folder, so a reproducible package needs a fixed folder. */
 const FOLDER = join(ROOT, "dist");
 const MANIFEST = join(ROOT, "package.json");
 const SAVED_MANIFEST = join(FOLDER, "repository.json");
@@ -140,7 +140,7 @@ async function bundleCommand(entries: readonly string[]): Promise<void> {
     external: (id) => external.some((name) => id === name || id.startsWith(`${name}/`)),
     plugins: [withPrograms],
   });
-  // Every file is two folders deep, like its source, so that relative paths to other files stay right.
+  // Every file is two folders deep, like its source, so that relative paths to other files stay valid.
   const { output } = await bundle.write({
     dir: FOLDER,
     format: "esm",

@@ -1,9 +1,9 @@
 // Runs after `npm ci` and `npm install`, under the system's Node.
 //
-// Hardhat needs Node >= 22.13. The project carries a current Node as an optional platform package, and this script
+// Hardhat needs Node >= 22.13. The project ships a current Node as an optional platform package, and this script
 //  1. links it into node_modules/.bin, so that every `npm run` and `npx` uses it;
 //  2. repeats the install once under that Node if npm left out Hardhat's native binding: npm skips optional packages
-//     whose `engines` refuse the Node that runs npm itself;
+//     whose `engines` field excludes the Node version that runs npm;
 //  3. loads the project's programs once.
 import { spawnSync } from "node:child_process";
 import { existsSync, lstatSync, mkdirSync, rmSync, symlinkSync } from "node:fs";

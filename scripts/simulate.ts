@@ -46,7 +46,7 @@ const values = commandLine(
   .parse()
   .opts<Options>();
 
-/** The planted faults that `--sabotage` names. */
+/** The injected faults that `--sabotage` names. */
 function sabotages(chosen: string): readonly string[] {
   const names = SABOTAGES.filter((name) => chosen === "all" || name === chosen || name.startsWith(`${chosen}.`));
   if (names.length > 0) return names;
@@ -132,7 +132,7 @@ async function simulateInChild(first: bigint, count: bigint): Promise<Counts> {
   return JSON.parse(lines.at(-1) ?? "") as Counts;
 }
 
-/** Whether each of these planted faults was noticed. */
+/** Returns whether the simulator detects all of these injected faults. */
 async function noticesAll(names: readonly string[], first: bigint, count: bigint): Promise<boolean> {
   let areNoticed = true;
   for (const name of names) {

@@ -16,8 +16,8 @@ import {SequencerStatement} from "../libraries/SequencerStatement.sol";
 /// @param amount The minimum balance of a fully funded bond.
 /// @param sequencer The account that signs blocks.
 /// @param owner Gets the bond back. Keep its key separate from the sequencer's.
-/// @param beneficiary Gets nine tenths of a broken bond. If the sequencer controls it, cheating costs next to nothing.
-/// @param portal The chain's bridge. Whoever can replace it can also break the bond.
+/// @param beneficiary Gets nine tenths of a slashed bond. If the sequencer controls it, cheating costs next to nothing.
+/// @param portal The chain's bridge. Whoever can replace it can also slash the bond.
 /// @param chainId The chain's id.
 struct SequencerBondConfig {
     IERC20 token;
@@ -32,12 +32,12 @@ struct SequencerBondConfig {
 /// @title SequencerBond
 /// @notice The bond of an OP Stack chain's sequencer. For each block, the sequencer signs
 /// `L2Block(uint64 number,bytes32 hash)` under this contract's EIP-712 domain (name "Crema", version "1"). The
-/// signature is binding whether or not Crema has confirmed it (INPUT-1). The bond breaks if the sequencer signs two
+/// signature is binding whether or not Crema has confirmed it (INPUT-1). The bond is slashed if the sequencer signs two
 /// blocks with the same number, or a block that is not canonical.
 ///
-/// FUNDING. Send tokens to this address. The whole balance is at stake.
+/// Send tokens to this address. The whole balance is at stake.
 ///
-/// REPORTING. Anyone may report, and the first reporter is paid. A report in the public mempool can be front-run, so
+/// Anyone may report, and the first reporter is paid. A report in the public mempool can be front-run, so
 /// send it privately.
 contract SequencerBond is EIP712 {
     using SafeERC20 for IERC20;
@@ -93,12 +93,12 @@ contract SequencerBond is EIP712 {
         CHAIN_ID = config.chainId;
     }
 
-    /// @notice Whether users may rely on the bond: it is paid in full, not broken, and the owner has not requested it back.
+    /// @notice Whether users may rely on the bond: it is paid in full, not slashed, and the owner has not requested it back.
     function isWhole() external view returns (bool) {
         return !isBroken && withdrawableAt == 0 && TOKEN.balanceOf(address(this)) >= AMOUNT;
     }
 
-    /// @notice Starts the withdrawal. From now on, users must not rely on the bond, but it can still be broken.
+    /// @notice Starts the withdrawal. From now on, users must not rely on the bond, but it can still be slashed.
     function requestWithdrawal() external {
         if (msg.sender != OWNER) revert SequencerBondNotOwner(msg.sender, OWNER);
         if (withdrawableAt != 0) revert SequencerBondTooEarly(block.timestamp, withdrawableAt);
@@ -112,11 +112,11 @@ contract SequencerBond is EIP712 {
         if (withdrawableAt == 0 || block.timestamp < withdrawableAt) {
             revert SequencerBondTooEarly(block.timestamp, withdrawableAt);
         }
-        // A broken bond has been paid out, so in that case this only returns tokens that arrived afterwards.
+        // A slashed bond has been paid out, so in that case this only returns tokens that arrived afterwards.
         TOKEN.safeTransfer(OWNER, TOKEN.balanceOf(address(this)));
     }
 
-    /// @notice Breaks the bond if the sequencer signed two blocks with the same number.
+    /// @notice Slashes the bond if the sequencer signed two blocks with the same number.
     function slashPair(
         uint64 number,
         bytes32 a,
@@ -130,7 +130,7 @@ contract SequencerBond is EIP712 {
         _break(number);
     }
 
-    /// @notice Breaks the bond if the sequencer signed a block that is not canonical. If there is no dispute game for
+    /// @notice Slashes the bond if the sequencer signed a block that is not canonical. If there is no dispute game for
     /// the canonical block with that number yet, anyone can start one.
     /// @param blockHash The block that the sequencer signed.
     /// @param game A game for the canonical block, with a claim that is valid for withdrawals.

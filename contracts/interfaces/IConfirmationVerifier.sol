@@ -5,13 +5,13 @@ import {ILightClient} from "./ILightClient.sol";
 import {AbsenceProof, BlockProof, NamespaceProof, TransactionProof} from "../types/Confirmation.sol";
 
 /// @title IConfirmationVerifier
-/// @notice Verifies on L1 what the sequencing layer confirmed. Every function is a view that returns if the claim is
+/// @notice Verifies on L1 what Crema confirmed. Every function is a view that returns if the claim is
 /// proven, and otherwise reverts with the reason.
 ///
 /// A rollup contract can avoid the external call by using `libraries/Confirmation.sol` directly.
 ///
-/// TRUST. A proof shows that the block is finalized, not that the rollup's transactions are valid: the layer orders
-/// bytes. The caller decides whether to accept proofs while the light client is not live.
+/// A proof shows that the block is finalized, not that the rollup's transactions are valid, because Crema only
+/// orders bytes. The caller decides whether to accept proofs while the light client is not live.
 interface IConfirmationVerifier {
     /// @notice The light client that proofs are checked against.
     function LIGHT_CLIENT() external view returns (ILightClient);

@@ -29,7 +29,7 @@ struct PendingResume {
 /// @notice The light client on L1. It reads committees from the stake table, and decides where the network resumes
 /// after the client was frozen or its committee expired.
 ///
-/// RESUME. A committee that is newer than the installed one signs `Resume(epoch, block, committee)`. The block must
+/// A committee that is newer than the installed one signs `Resume(epoch, block, committee)`. The block must
 /// build on the latest checkpoint, so no posted block is abandoned. After four days, the newest committee takes over.
 interface IL1LightClient is ILightClient {
     event ResumeProposed(

@@ -10,11 +10,11 @@ import {IStakeTable} from "./IStakeTable.sol";
 /// @notice Sells guaranteed bandwidth in a namespace and pays the committee for it. A lease guarantees capacity, but
 /// not exclusively: everyone can use what the lessee leaves unused. It gives no right to the namespace.
 ///
-/// PRICE. A day costs `price * 86400 * r * C² / ((C - L) * (C - L - r))` for the rate r, where C is the leasable
-/// capacity and L the capacity already leased, rounded up. So nobody can buy the last byte, and splitting an order
+/// A day costs `price * 86400 * r * C² / ((C - L) * (C - L - r))` for the rate r, where C is the leasable
+/// capacity and L the capacity already leased, rounded up. As a result, nobody can buy the last byte, and splitting an order
 /// never makes it cheaper. The committee gets `price * 86400 * r`; the rest is burned at once.
 ///
-/// DAYS are counted from 1970, in UTC.
+/// Days are counted from 1970, in UTC.
 interface ILeases {
     /// @notice Nodes read this from finalized L1 blocks.
     event Leased(
@@ -63,8 +63,8 @@ interface ILeases {
     function setSubmitter(uint256 id, bytes32 submitter) external;
 
     /// @notice Pays the newest committee for the last three completed days, by weight, and burns the payouts for older
-    /// ones. Anyone may call it while the light client is live, so nobody is paid for a long outage. A call settles at
-    /// most 1,000 days.
+    /// ones. Anyone may call it while the light client is live and its latest checkpoint is at most a day old, so
+    /// nobody is paid for a long outage. A call settles at most 1,000 days.
     /// @param members The members of the newest committee, which was created at `createdAt`.
     function pay(uint48 createdAt, bytes calldata members) external;
 

@@ -44,13 +44,13 @@ struct ClientState {
 /// @notice Lets contracts on this chain verify the finality of Crema blocks. It follows the network by checking the
 /// staked committee's certificates, and stores checkpoints against which any older block can be proven.
 ///
-/// TRUST. A block is accepted iff a quorum of the installed committee signed `finalize` over it. A committee is trusted
+/// A block is accepted iff a quorum of the installed committee signed `finalize` over it. A committee is trusted
 /// for U - 7 days after its creation, so that its stake is still liable for what it signs.
 ///
-/// SAFETY. If less than a third of each committee's weight is dishonest, no two conflicting blocks become checkpoints.
+/// If less than a third of each committee's weight is dishonest, no two conflicting blocks become checkpoints.
 /// Proof of a fork freezes the client, and nothing can be proven until it is resumed.
 ///
-/// NOBODY is privileged, and nobody can pause the client, change a setting, or make it accept a block without a quorum.
+/// Nobody is privileged, and nobody can pause the client, change a setting, or make it accept a block without a quorum.
 interface ILightClient {
     /* EVENTS */
 

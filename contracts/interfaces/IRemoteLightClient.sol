@@ -23,9 +23,9 @@ struct RemoteL1 {
 /// @notice The light client on a chain that knows the hashes of L1 blocks. Contracts use it like the one on L1, through
 /// `ILightClient`.
 ///
-/// COMMITTEES are proven by storage proofs of the stake table on L1, so no committee can invent its successor.
+/// Committees are verified with storage proofs of the stake table on L1, so no committee can invent its successor.
 ///
-/// L1 DECIDES. The client starts frozen, until `adopt` gives it the state of the client on L1. It then follows the
+/// L1 is authoritative. The client starts frozen, until `adopt` gives it the state of the client on L1. It then follows the
 /// network by checking certificates, and can be ahead of L1. After a freeze or a halt, `adopt` applies L1's decision.
 interface IRemoteLightClient is ILightClient {
     /// @notice L1 storage can now be proven against this block.

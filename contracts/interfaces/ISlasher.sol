@@ -21,7 +21,7 @@ struct Evidence {
 /// @title ISlasher
 /// @notice Decides whether evidence is valid. `StakeTable` decides what a slash costs.
 ///
-/// OFFENCES by one key in one (epoch, view): S1 `notarize` for two blocks, S2 `finalize` for two blocks, S3 `nullify`
+/// The offences by one key in one (epoch, view): S1 `notarize` for two blocks, S2 `finalize` for two blocks, S3 `nullify`
 /// and `finalize`, S4 `notarize` and `finalize` for different blocks. S5: two resumes of one epoch with different
 /// blocks. Statements by different keys, or from different views, are never compared.
 interface ISlasher {

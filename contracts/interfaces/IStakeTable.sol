@@ -11,7 +11,8 @@ import {IERC20} from "@openzeppelin/contracts/token/ERC20/IERC20.sol";
 /// @param bond Deposit for each validator. It rewards the reporter of an offence, however little stake the validator
 /// has, and the rest is burned.
 /// @param minSeatStake Minimum stake of a pool that takes a seat, joins a committee or gets rewards.
-/// @param minFirstStake Minimum stake of the first committee: more than an outsider would buy to form it alone.
+/// @param minFirstStake Minimum stake of the first committee. It is high enough that no outsider can afford to form
+/// that committee alone.
 /// @param launchPenalty The penalty cap at deployment, 1e18 = 100%. It is low in case an early bug gets honest
 /// validators slashed.
 /// @param rampDuration The time over which the cap rises linearly to 100%, in seconds.
@@ -94,14 +95,14 @@ struct Ticket {
 /// @title IStakeTable
 /// @notice Stake, validators, voting keys, seats and committees.
 ///
-/// IDS. Validators, committees and tickets are numbered from 1, seats from 0.
+/// Validators, committees and tickets are numbered from 1, seats from 0.
 ///
-/// KEYS are given as 96 bytes: x and y, 48 bytes big-endian each. A proof of possession is a signature by the key over
+/// Keys are given as 96 bytes: x and y, 48 bytes big-endian each. A proof of possession is a signature by the key over
 /// the EIP-712 digest of `Register(address operator,bytes32 keyHash)`, as a G2 point in EIP-2537 encoding.
 ///
-/// EVENTS contain everything that an off-chain reader needs.
+/// Events contain everything that an off-chain reader needs.
 ///
-/// NOBODY can change a setting or pause anything. Only a slash can delay a withdrawal.
+/// Nobody can change a setting or pause anything. Only a slash can delay a withdrawal.
 interface IStakeTable {
     /* EVENTS */
 

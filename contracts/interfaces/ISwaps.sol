@@ -39,9 +39,9 @@ struct ClosedProof {
 /// both are refunded. The outcome depends on one fact that both contracts learn from their light clients: whether the
 /// secret was published in Crema's namespace 0 at or below height `until`, and after the last handover below `until`.
 ///
-/// TOKENS must be plain ERC-20s. `lock` rejects fee-on-transfer tokens. Rebasing tokens can cause a loss of funds.
+/// Tokens must be plain ERC-20s. `lock` rejects fee-on-transfer tokens. Rebasing tokens can cause a loss of funds.
 ///
-/// TRUST. The legs can have different outcomes only if the network forks, or if it halts and the resume abandons the
+/// The legs can have different outcomes only if the network forks, or if it halts and the resume abandons the
 /// block that contains the secret. Only a payee who has not yet called `release` is affected, so call it promptly.
 interface ISwaps {
     /// @notice The state of a leg. A leg can be locked only once.

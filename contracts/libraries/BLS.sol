@@ -5,15 +5,16 @@ pragma solidity ^0.8.30;
 /// @notice BLS12-381 multi-signatures in Ethereum's own scheme: keys in G1, signatures in G2, on the precompiles of
 /// EIP-2537.
 ///
-/// POINTS are as EIP-2537 encodes them: each coordinate is 64 bytes big-endian, the top 16 zero. A key is `bytes32[4]`
-/// (x, y), a signature `bytes32[8]` (x.c0, x.c1, y.c0, y.c1). A *packed* key leaves the zeros out: 96 bytes.
+/// Points use the EIP-2537 encoding: each coordinate is 64 big-endian bytes, of which the top 16 are zero. A key is
+/// `bytes32[4]` (x, y), a signature `bytes32[8]` (x.c0, x.c1, y.c0, y.c1). A *packed* key leaves the zeros out: 96
+/// bytes.
 ///
-/// WHAT IS CHECKED WHERE. The pairing precompile rejects non-canonical coordinates, points off the curve and points
+/// The pairing precompile rejects non-canonical coordinates, points off the curve and points
 /// outside the prime-order subgroup; additions check only the curve. A key is known to be in the subgroup because a
 /// pairing was computed with it when its possession was proven, and sums of such keys stay there. A signature goes
 /// through a pairing each time. No precompile rejects the identity, so it is rejected here.
 ///
-/// FAILURE. A malformed point makes the precompile fail: it burns the gas that it was given (63/64 of what is left),
+/// A malformed point makes the precompile fail: it burns the gas that it was given (63/64 of what is left),
 /// and `BlsPrecompileFailed` is thrown. A well-formed but wrong signature returns false.
 library BLS {
     /// @notice A precompile rejected its input, or this chain does not have it.

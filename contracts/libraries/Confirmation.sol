@@ -22,7 +22,7 @@ import {Merkle} from "./Merkle.sol";
 /// `checkConfirmed` proves everything about a transaction. The others are its building blocks, of which only
 /// `checkBlock` and `checkFinal` prove that a block is final.
 ///
-/// SIZES come from committed values: a checkpoint's height for its history, the header's `namespaces` for the number of
+/// Sizes come from committed values: a checkpoint's height for its history, the header's `namespaces` for the number of
 /// entries, an entry's `txCount` for its transactions.
 library Confirmation {
     /// @notice The light client rejects this certificate. Its committee may not have taken over yet, or may have been

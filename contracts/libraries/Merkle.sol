@@ -43,7 +43,7 @@ library Merkle {
         uint256 position = index;
         // No overflow: `size` is not zero, and `used` stays below the length of a list in calldata.
         unchecked {
-            // Bounded: `last` halves in every round.
+            // The loop terminates because `last` halves in every round.
             for (uint256 last = size - 1; last != 0; last >>= 1) {
                 bool isRight = position & 1 == 1;
                 if (isRight || position != last) {

@@ -6,8 +6,8 @@ using ResumeLib for Resume global;
 /// @notice The message with which a newer committee takes over an expired or frozen client and chooses where the chain
 /// continues.
 /// @param epoch Epoch that begins after `blockHash`.
-/// @param blockHash Last block kept: the light client's checkpoint, or a block with it in its history.
-/// @param committee Committee of `epoch`, which signs this itself.
+/// @param blockHash The last block that is kept: the light client's checkpoint, or one of its descendants.
+/// @param committee Committee of `epoch`, which also signs this message.
 struct Resume {
     uint64 epoch;
     bytes32 blockHash;

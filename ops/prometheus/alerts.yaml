@@ -1,5 +1,6 @@
-# Alert rules for Prometheus, for a network with blocks every second. docs/operating/health.md says how to install them.
-# Every gateway serves the runbook. Point the links at a public gateway, so that they work from any machine:
+# Alert rules for Prometheus, for a network that produces a block every second. docs/operating/health.md says how to
+# install them. Every gateway serves the runbook. Point the links at a public gateway, so that they work from any
+# machine:
 #   sed -i 's|http://127.0.0.1:8080/|https://node.example/|' alerts.yaml
 # A process that is down has no metrics, so critical alerts use its last reported values for up to a day.
 groups:

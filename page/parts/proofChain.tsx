@@ -25,7 +25,7 @@ interface ProofChainProps<P extends Proof> {
   readonly aside: (proof: P) => ComponentChildren;
 }
 
-/** A proof, link by link, and a button that makes it fail. */
+/** Shows each step of a proof, with a button that tampers with it. */
 export function ProofChain<P extends Proof>({
   subject,
   prove,

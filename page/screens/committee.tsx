@@ -190,7 +190,7 @@ function Rules({ terms }: Pick<Market, "terms">): JSX.Element {
             ["Commission decreases", "apply immediately"],
             ["Operator’s bond", `${tokens(bond, 0)} ${symbol}`],
             ["Minimum stake for a seat", `${tokens(minSeatStake, 0)} ${symbol}`],
-            ["New committee at most every", span(rotationMs)],
+            ["Minimum time between committees", span(rotationMs)],
             ["Maximum penalty", all === undefined ? today : `${today} today, 100% from ${date(all)}`],
             [
               "Staking contract",

@@ -33,7 +33,7 @@ export function toIntent(chainId: bigint, draft: Draft): Intent {
 }
 
 /**
- * Drafts an intent that is never superseded. FEE-4: kinds up to `resume` in `PRIORITY` use the urgent fee ceiling
+ * Drafts an intent that is never superseded. FEE-4: `resume` and every kind with a higher priority use the urgent fee ceiling
  * immediately, and the others never do.
  */
 export function standalone(label: string, to: string, data: string, kind: keyof typeof PRIORITY): Draft {

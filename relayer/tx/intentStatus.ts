@@ -14,7 +14,7 @@ export type IntentStatus =
   | { readonly kind: "reverted"; readonly reason: string }
   | {
       readonly kind: "dropped";
-      /** Why L1 rejected it; `other` if it was dropped for another reason. */
+      /** Why L1 rejected the intent, or `other` if it was dropped for another reason. */
       readonly verdict: z.output<typeof verdictSchema>;
       /** Name of the contract's error; empty if there is none. */
       readonly error: string;

@@ -51,7 +51,7 @@ export interface TxObserver {
   reorged(): void;
   /** Another wallet has used a nonce. */
   lost(): void;
-  /** The fee ceiling holds a transaction back. */
+  /** Called when the fee ceiling delays a transaction. */
   held(): void;
   updated(view: ChainView, slots: readonly SlotRecord[]): void;
 }

@@ -20,12 +20,12 @@ import {
 
 export type Connection = Awaited<ReturnType<typeof network.create>>;
 
-/** Gas of whole transactions under the rules of Osaka, by case: `<contract>.<function>/<shape>`. */
+/** Gas per transaction under Osaka rules, keyed by `<contract>.<function>/<shape>`. */
 export type Measurements = Record<string, { readonly osaka: number }>;
 
 const SIZE = 100;
 const CHANGED = 10;
-/** An entry of the ring is written once in ten minutes, so most checkpoints do not pay for one. */
+/** A ring entry is written only every ten minutes, so most checkpoints do not pay for one. */
 const RING_SECONDS = 600;
 
 /** Returns the gas used by a successful transaction. */
@@ -130,7 +130,7 @@ function evidenceAgainst(world: World, key: KeyPair) {
     const statement = { kind: 0, epoch: vote.epoch, number: vote.viewNumber, blockHash: vote.block };
     return { statement, signature: sign([key], digestOf(world.domain, "Notarize", vote)) };
   });
-  if (first === undefined || second === undefined) throw new Error("there are two votes");
+  if (first === undefined || second === undefined) throw new Error("expected two votes");
   return {
     ...{ first: first.statement, second: second.statement },
     ...{ both: key.packed, onlyFirst: "0x", onlySecond: "0x" },

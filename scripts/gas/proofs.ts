@@ -100,7 +100,7 @@ function pathOf(leaves: readonly Uint8Array[], index: number): string[] {
   return merkle.proof(merkle.tree(leaves.map(merkle.leafHash)), index).map(toHex);
 }
 
-/** The tree over block hashes 0 to 10^6, of which only number 1 is a real header's. */
+/** The tree over block hashes 0 to 10^6. Only hash 1 belongs to a real header. */
 async function history(header: TestHeader): Promise<{ root: string; proof: string[] }> {
   const log = memoryHashLog();
   const size = BLOCK + BLOCKS;

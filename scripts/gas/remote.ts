@@ -39,7 +39,7 @@ export async function measureRemote(connection: Connection): Promise<Measurement
   const advanced = client.advance(next, worlds.finalize(world, first, next));
   measured[`RemoteLightClient.advance/${shape}/absent=0`] = await gasOf(advanced);
 
-  // A contract learns a block of another chain that was confirmed a moment ago.
+  // A contract verifies a newly confirmed block from another chain.
   const stated = statement({ number: 7n, hash: toHash(word("block 7")) });
   const { entries, namespaceProof, transactionProof } = confirmed(stated);
   const header = await worlds.headerNow(world, { height: 3n, namespaces: NamespaceTable.root(entries) });

@@ -5,7 +5,7 @@ const SIZE = 100;
 const UNTIL = 150n;
 const HANDOVER = 200n;
 
-/** One side of a swap, with tokens of other swaps in the escrow. `release` and `close` bring a fresh certificate. */
+/** One side of a swap, with other swaps' tokens in the escrow. `release` and `close` each verify a fresh certificate. */
 export async function measureSwaps(connection: Connection): Promise<Measurements> {
   const stakes = Array.from({ length: SIZE }, (_, index) => 200_000n + BigInt(index));
   const market = await openMarket(connection, stakes);

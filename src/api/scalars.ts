@@ -77,7 +77,7 @@ export const leaseUse = z.codec(
     .string()
     .regex(/^\d{1,19}\.\d{1,19}\.0x[0-9a-fA-F]{128}$/, "expected lease.expiry.signature")
     .meta({ description: "id of a lease, expiry in milliseconds since 1970, and the submitter's Ed25519 signature" }),
-  z.custom<LeaseUse>((value) => typeof value === "object" && value !== null, "expected the use of a lease"),
+  z.custom<LeaseUse>((value) => typeof value === "object" && value !== null, "expected a lease authorization"),
   {
     decode: (text) => {
       const [lease = "", expiryMs = "", signature = ""] = text.split(".");

@@ -32,7 +32,7 @@ export const evidenceByHash = (hash: Hash): Uint8Array => inTable("x").fixed(has
 export const frontier = (at: Height): Uint8Array => inTable("n").u64(at).finish();
 /** The greatest height whose payload is in a file. */
 export const payloadFile = (number: number): Uint8Array => inTable("p").u64(BigInt(number)).finish();
-/** All payloads whose blocks may not be final yet are after this position in the payload files. */
+/** The position in the payload files after which the payloads of unfinalized blocks begin. */
 export const unsettled = inTable("u").finish();
 export const committee = (id: CommitteeId): Uint8Array => inTable("c").u64(id).finish();
 /** A resume that this node has applied, keyed by the epoch that it started. */

@@ -14,7 +14,7 @@ import { print } from "./terminal.ts";
 /** `crema genesis` and `crema config` check configuration files. */
 export function addChecks(program: Command): void {
   addJsonOption(program.command("genesis"))
-    .description("check a cluster config and print its genesis hash, the salt of every signature")
+    .description("check a cluster config and print its genesis hash")
     .requiredOption("--cluster-file <file>", "cluster config")
     .option("--address-book <file>", "also check that these contracts belong to it")
     .action((options: ReportOptions & { readonly clusterFile: string; readonly addressBook?: string }) => {

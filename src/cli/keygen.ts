@@ -24,7 +24,7 @@ export function addKeygen(program: Command): void {
     .description("create the keys of a validator (EIP-2335) and the signing record that protects them")
     .requiredOption(
       "--key-dir <directory>",
-      "where to write them; must be new or empty, because keys are never overwritten",
+      "directory for the keys; must be new or empty, because keys are never overwritten",
     )
     .requiredOption("--key-password-file <file>", "file whose first line is the new password; chmod 600")
     .requiredOption("--cluster-file <file>", "cluster config of the network")

@@ -103,7 +103,7 @@ export function addKeys(program: Command): void {
 function keyOptions(command: Command): Command {
   return addJsonOption(command)
     .requiredOption("--key-dir <directory>", "keys of the validator")
-    .requiredOption("--key-password-file <file>", "file whose first line is their password")
+    .requiredOption("--key-password-file <file>", "file whose first line is the key password")
     .requiredOption("--cluster-file <file>", "cluster config of the network");
 }
 

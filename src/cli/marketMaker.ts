@@ -6,7 +6,7 @@ import { openWallet } from "./account.ts";
 import { addSettings, sourcesOf } from "./options.ts";
 import { runUntilStopped } from "./service.ts";
 
-/** `crema market-maker`: swaps tokens between two chains with anybody who asks. */
+/** `crema market-maker`: offers token swaps between two chains. */
 export function addMarketMaker(program: Command): void {
   const group = program.command("market-maker").description("swap tokens between two chains with takers");
   const command = group.command("run").description("offer swaps at your prices; needs tokens on both chains");

@@ -56,7 +56,7 @@ function judgeLeader(draft: Draft, { view, nullification, notarization, finaliza
   if (finalization !== undefined || notarization !== undefined) {
     if (!distrusted.delete(leader)) return;
   } else {
-    // A leader that was skipped is not to blame.
+    // Do not count a skipped view as the leader's failure.
     if (nullification === undefined || (before !== undefined && nowMs < before.untilMs)) return;
     const failures = (before?.failures ?? 0) + 1;
     const pauseMs = DISTRUST * context.config.skipTimeoutMs * 2 ** Math.min(failures - 1, DOUBLINGS_MAX);

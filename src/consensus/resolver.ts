@@ -84,7 +84,7 @@ export function reconcileWants(draft: Draft): void {
   emit(draft, { type: "fetch", wants: [...wants.values()] });
 }
 
-/** Equal wants have equal keys. */
+/** Identifies a missing item, for deduplication. */
 export function keyOf(want: Want): string {
   switch (want.type) {
     case "view":

@@ -4,8 +4,7 @@ import type { Judgement } from "./ancestry.ts";
 import { certifiedBlock, finalizedView, recordOf, type State } from "./state.ts";
 
 /**
- * These three functions decide whether this node may vote. `cast.ts` calls them before every vote. The quotations are
- * from docs/spec/consensus.md.
+ * These three functions decide whether this node may vote. `cast.ts` calls them before every vote.
  *
  * A validator is slashed if it signs one of these pairs in the same view: `notarize` for two blocks (S1), `finalize`
  * for two blocks (S2), `nullify` and `finalize` (S3), or `notarize` for one block and `finalize` for another (S4).
@@ -18,7 +17,7 @@ function isOpen(state: State, view: View): boolean {
 }
 
 /**
- * SAFE-2: "only while in view v, and never after signing finalize(v) ... At most one per view, ever." (S1, S4)
+ * SAFE-2: only in the current view, at most once (S1), and never after `finalize` (S4).
  * SAFE-5: the parent is certified or finalized, and all views between are nullified.
  */
 export function mayNotarize(state: State, view: View, judgement: Judgement): boolean {
@@ -33,9 +32,9 @@ export function mayNotarize(state: State, view: View, judgement: Judgement): boo
 }
 
 /**
- * SAFE-3: "when certified valid ... unless nullify(v) was sent [S3], another block was notarized by this node in v [S4],
- * or two proposals of the leader in v were seen"; one `finalize` a view [S2].
- * SAFE-5: "only after the node checked rule 3's ancestry itself and stored the certificates it used."
+ * SAFE-3: at most once per view (S2), and only for a certified block. Never after `nullify` (S3), after notarizing
+ * another block (S4), or after seeing two proposals from the leader.
+ * SAFE-5: this node has checked the block's ancestry itself, and stored the certificates that prove it.
  * SAFE-6: a block is certified if it has a notarization and this node has found its payload valid.
  */
 export function mayFinalize(state: State, view: View, block: Hash, judgement: Judgement): boolean {
@@ -52,7 +51,7 @@ export function mayFinalize(state: State, view: View, block: Hash, judgement: Ju
   );
 }
 
-/** SAFE-4: "broadcast nullify(v) unless finalize(v) was sent" (S3). `notarize` with `nullify` is allowed. */
+/** SAFE-4: never after `finalize` in the same view (S3). `nullify` after `notarize` is allowed. */
 export function mayNullify(state: State, view: View): boolean {
   const { own } = recordOf(state, view);
   return isOpen(state, view) && view <= state.view && own.finalize === undefined && !own.nullify;

@@ -76,7 +76,7 @@ export class LateEvidence {
     const fork = await this.#forkOf(certificate, header, held);
     if (held.length === 0 && fork === undefined) return;
     const committee = await this.#committeeOf(certificate.vote.epoch);
-    // A copy that adds the header, or that reveals a fork, is news even if the certificate is not.
+    // A copy that adds the header, or that reveals a fork, is worth processing even if the certificate is known.
     const finding = [Vote.key(certificate.vote), isHeaderOf(certificate, header), fork !== undefined].join();
     if (committee === undefined || this.#passed.has(finding) || !this.#verify(from, certificate, committee)) return;
     const statement = (one: Certificate.Certificate): Evidence.Statement => ({

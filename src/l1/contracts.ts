@@ -56,7 +56,7 @@ function readAbi(name: ContractName): InterfaceAbi {
   const path = compiledPath(name);
   const parsed: unknown = JSON.parse(readFileSync(path, "utf8"));
   if (typeof parsed !== "object" || parsed === null || !("abi" in parsed) || !isAbi(parsed.abi)) {
-    throw new L1ContractError(`${path} has no ABI: npm run build`);
+    throw new L1ContractError(`${path} has no ABI: run \`npm run build\``);
   }
   return parsed.abi;
 }

@@ -167,7 +167,7 @@ export class L1Follower implements L1View {
         cancel();
         resolve();
       };
-      // While L1 is down, wanted blocks stay wanted, and skipping the pause would turn this into a busy loop.
+      // While L1 is down, requested blocks stay pending, and skipping the pause would turn this into a busy loop.
       if (this.#reachable && this.#wanted.size > 0) this.#wake();
     });
   }

@@ -105,7 +105,7 @@ export async function summarize({ chain, checkpoints, progress, signal }: Scene)
       blocks === 0
         ? `none for ${seconds} seconds`
         : `${String(blocks)} in ${seconds} seconds, each final after about ${medianMs} ms`;
-    progress.event("blocks", `${news}; the newest is ${String(height)}, and L1 has ${String(checkpoints.height())}`);
+    progress.event("blocks", `${news}; latest block ${String(height)}, checkpoint ${String(checkpoints.height())}`);
   }
 }
 

@@ -42,7 +42,7 @@ const OPERATOR_FILE = "operator.key";
 const PASSWORD_BYTES = 16;
 const READY_TIMEOUT_MS = 60_000;
 const POLL_MS = 100;
-/** L1 blocks come every second here. */
+/** The local L1 produces a block every second. */
 const L1_POLL_MS = 300;
 
 /**

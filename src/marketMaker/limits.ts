@@ -52,7 +52,7 @@ const RETRY_MS = 10_000;
 export class Limits {
   readonly #config: LimitSettings;
   readonly #known: ReadonlySet<Hex>;
-  /** When strangers' swaps were refunded. */
+  /** Refund times of unlisted takers' swaps. */
   #abandonedAtMs: readonly number[] = [];
 
   constructor(config: LimitSettings) {

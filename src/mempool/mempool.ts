@@ -204,7 +204,7 @@ export function hashOf(pool: Mempool, envelope: Uint8Array): Hash | undefined {
 export interface Room {
   /** The byte budget. Transactions larger than the whole budget are not charged to it, which leaves room for others. */
   readonly bytes: number;
-  /** The size to which the oldest transaction may stretch the block. Without this, it might never be included. */
+  /** The block size limit if the oldest transaction exceeds the budget. Without this, it might never be included. */
   readonly firstBytes: number;
   /** Whether the oldest transaction may be longer than `bytes` without a lease. */
   readonly allowsOversized: boolean;

@@ -8,7 +8,7 @@ import { addressGroup } from "./networkField.ts";
 export interface PortCaps {
   /** Open connections allowed from a member's address. Each member at that address adds two more. */
   readonly perAddress: number;
-  /** New connections per second from a member's address. Each member at that address adds this many again. */
+  /** New connections per second from a member's address. The limit grows by this amount for each member there. */
   readonly perSecond: number;
   /** New connections per second from all strangers combined. A TLS handshake takes 2.7 ms. */
   readonly strangersPerSecond: number;

@@ -15,7 +15,7 @@ export interface BlockWaiterOptions {
   /** Undefined if there are no WebSockets, so the client has to poll. */
   readonly openStream: OpenStream | undefined;
   readonly clock: Clock;
-  /** Polling interval while no stream works. */
+  /** Polling interval when no stream is available. */
   readonly pollMs: number;
 }
 

@@ -189,7 +189,7 @@ export interface ClientLimits {
   /** Timeout for one request to one endpoint. */
   readonly requestTimeoutMs: number;
   readonly answerBytesMax: number;
-  /** Polling interval while no WebSocket works. */
+  /** Polling interval when no WebSocket is available. */
   readonly pollMs: number;
   /** How long `submit` and `enqueue` keep retrying if no endpoint accepts the transaction. */
   readonly submitTimeoutMs: number;

@@ -30,7 +30,7 @@ export interface Problem {
   readonly detail: string;
 }
 
-/** An endpoint rejected the request; `code` is one of the API's problem codes (`docs`, `/openapi.json`). */
+/** An endpoint rejected the request; `code` is one of the API's problem codes (see `/openapi.json`). */
 export class ProblemError extends SdkError {
   override readonly name = "ProblemError";
   readonly endpoint: string;

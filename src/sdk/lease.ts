@@ -30,7 +30,7 @@ export function submitterOf(seed: Uint8Array): Uint8Array {
 /** Maximum number of cached signatures. A retry is idempotent only if it reuses the same signature. */
 const REMEMBERED_MAX = 4_096;
 
-/** Signs the use of the namespace's lease. Undefined if there is no lease. */
+/** Signs a submission with the namespace's lease key. Undefined if there is no lease. */
 export type UseLease = (namespace: NamespaceId, data: Uint8Array) => Promise<Transaction.LeaseUse | undefined>;
 
 export function createLeaseUser(leases: readonly ClientLease[], genesis: Hash, clock: Clock): UseLease {

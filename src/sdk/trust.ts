@@ -14,7 +14,7 @@ import { InFlight } from "./inFlight.ts";
 import { createEpochCommittees, type AskHandovers, type EpochCommittees } from "./epochCommittees.ts";
 import type { Transport } from "./transport.ts";
 
-/** How far a header's time may be ahead of the local clock, in seconds. L1 allows the same (docs/spec/light-client.md). */
+/** How far a header's time may be ahead of the local clock, in seconds. L1 allows this plus `maxClockDriftMs`. */
 export const HEADER_DRIFT_SECONDS = 120n;
 /** Maximum number of verified headers to cache. One header often proves several responses. */
 export const REMEMBERED_HEADERS_MAX = 256;

@@ -162,6 +162,6 @@ async function setAside(fileSystem: FileSystem, directory: string): Promise<void
   throw new ProtectionRecordError(
     "exists",
     directory,
-    `there are already ${String(ASIDE_MAX)} lost records next to it`,
+    `there are already ${String(ASIDE_MAX)} set-aside records next to it`,
   );
 }

@@ -138,7 +138,7 @@ export class Payloads {
     for (const header of batch) {
       const block = Header.hash(header);
       if (!this.#mayBeGone(header, search) || !search.missing.has(block)) continue;
-      this.#ports.logger.warn("the payload of a final block is gone", { height: header.height, block });
+      this.#ports.logger.warn("no source has this final block's payload", { height: header.height, block });
       gone.set(block, NO_PLACE);
     }
     return gone;

@@ -144,10 +144,10 @@ const { validators, payload, seconds, pauseMs } = commandLine(
   "bench consensus",
   "measures throughput and finality of validators in separate processes on this machine",
 )
-  .option("--validators <n>", "processes", whole(VALIDATORS_MIN, VALIDATORS_MAX), 4)
-  .option("--payload <size>", "bytes of a full block: 0, 100k, 1m or 4m", payloadName, "0")
+  .option("--validators <n>", "number of validator processes", whole(VALIDATORS_MIN, VALIDATORS_MAX), 4)
+  .option("--payload <size>", "size of a full block: 0, 100k, 1m or 4m", payloadName, "0")
   .option("--seconds <n>", "how long to measure", positive, 30)
-  .option("--pause-ms <n>", "how long a leader waits for something to include", whole(0, PAUSE_MS_MAX))
+  .option("--pause-ms <n>", "how long a leader waits for transactions", whole(0, PAUSE_MS_MAX))
   .parse()
   .opts<Options>();
 const payloadBytes = payloadSize(payload);

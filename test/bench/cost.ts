@@ -205,9 +205,9 @@ interface Options {
 }
 
 const options = commandLine("bench cost", "measures the CPU time of a validator for a block")
-  .option("--validators <n,…>", "how many, one after the other", list(whole(1, SEATS_MAX)), [4, 7, 10])
-  .option("--payload <size,…>", "bytes of a full block: 0, 100k, 1m or 4m", list(payloadName), ["0", "100k", "1m"])
-  .option("--seconds <n>", "how long to measure each", positive, 10)
+  .option("--validators <n,…>", "committee sizes to measure, in order", list(whole(1, SEATS_MAX)), [4, 7, 10])
+  .option("--payload <size,…>", "size of a full block: 0, 100k, 1m or 4m", list(payloadName), ["0", "100k", "1m"])
+  .option("--seconds <n>", "duration of each measurement", positive, 10)
   .parse()
   .opts<Options>();
 const costs: object[] = [];

@@ -52,7 +52,7 @@ interface Options {
 const options = commandLine("bench join", "measures how long a new node takes to be in sync with a long chain")
   .option("--blocks <n>", "length of the chain", whole(1, BLOCKS_MAX), 10_000)
   .option("--payload <bytes>", "size of each block", whole(1, PAYLOAD_BYTES_MAX), 1_024)
-  .option("--liars <n>", "gateways that lie, beside the honest ones", whole(0, LIARS_MAX), 0)
+  .option("--liars <n>", "number of dishonest gateways, in addition to the honest ones", whole(0, LIARS_MAX), 0)
   .option("--data-dir <directory>", "keep everything here instead of in a temporary directory")
   .parse()
   .opts<Options>();

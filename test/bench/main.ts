@@ -1,14 +1,14 @@
 import { Command } from "commander";
 
-const program = new Command("bench").description("measures one thing, and prints one JSON object as its last line");
+const program = new Command("bench").description("runs a benchmark, and prints a JSON report as its last line");
 for (const [name, description] of [
-  ["submit", "from a user's submission to verified finality"],
+  ["submit", "latency from a user's submission to verified finality"],
   ["consensus", "throughput and finality of validators in separate processes"],
-  ["swap", "from a taker's signature until a swap between two chains is decided, and until it is paid"],
-  ["cost", "CPU time of a validator for a block"],
-  ["wan", "finality between five regions, in virtual time"],
+  ["swap", "latency from a taker's signature until a swap is decided, and until it is paid"],
+  ["cost", "a validator's CPU time per block"],
+  ["wan", "finality across five regions, in virtual time"],
   ["join", "how long a new node takes to sync a long chain"],
-  ["hostile", "what strangers and a dishonest member can do to the others"],
+  ["hostile", "latency under attack by outsiders or a dishonest member"],
   ["network", "the network layer and the write-ahead log alone"],
   ["read", "how fast a client reads a sparse namespace"],
   ["page", "how quickly the page loads on a phone"],

@@ -28,7 +28,7 @@ async function join2(name: string) {
   return createTlsTransport({ seed, genesis: GENESIS, listen, framesPerSecondMax: Infinity });
 }
 
-/** The other process: answers short messages at once, and counts long ones. */
+/** The peer process. It answers short messages immediately, and counts long ones. */
 async function serve(): Promise<void> {
   const transport = await join2("server");
   process.on("message", (peer: { id: string; address: string }) => {

@@ -20,7 +20,7 @@ const SCREENS = [
 ];
 
 const { visits } = commandLine("bench page", "measures how soon the page is of use on a phone")
-  .option("--visits <n>", "of each screen", positive, 5)
+  .option("--visits <n>", "number of visits to each screen", positive, 5)
   .parse()
   .opts<{ readonly visits: number }>();
 

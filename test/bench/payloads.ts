@@ -16,7 +16,7 @@ export function payloadName(text: string): string {
   return text;
 }
 
-/** Bytes of the payload that `--payload` names. */
+/** Converts a `--payload` value to bytes. */
 export function payloadSize(name: string): number {
   return expectPresent(SIZES.get(name), "a payload with this name");
 }

@@ -29,9 +29,9 @@ interface Options {
 
 const COUNT_MAX = 1_000_000;
 const options = commandLine("bench relayer", "measures latency and memory of the relayer")
-  .option("--finalizations <n>", "samples of the latency", whole(1, COUNT_MAX), 60)
-  .option("--hours <n>", "how long memory is watched", positive, 1)
-  .option("--compress <factor>", "how much faster these hours pass", positive, 30)
+  .option("--finalizations <n>", "number of latency samples", whole(1, COUNT_MAX), 60)
+  .option("--hours <n>", "simulated hours over which to measure memory use", positive, 1)
+  .option("--compress <factor>", "speed-up factor for the simulated hours", positive, 30)
   .parse()
   .opts<Options>();
 const POLL_MS = 100;

@@ -43,7 +43,7 @@ interface Options {
 }
 
 const values = commandLine("bench submit", "measures the time from a user's submission to verified finality")
-  .option("--validators <n>", "processes", whole(VALIDATORS_MIN, VALIDATORS_MAX), 4)
+  .option("--validators <n>", "number of validator processes", whole(VALIDATORS_MIN, VALIDATORS_MAX), 4)
   .option("--rate <bytes>", "bytes submitted per second, such as 1m or 24m", byteRate, 1_000_000)
   .option("--transaction <bytes>", "size of a transaction", whole(COUNTER_BYTES, TRANSACTION_BYTES_MAX), 25_000)
   .option("--seconds <n>", "how long to measure", positive, 20)

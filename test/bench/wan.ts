@@ -198,10 +198,10 @@ const { validators, payload, blocks, seed } = commandLine(
   "bench wan",
   "measures finality between five regions, in virtual time",
 )
-  .option("--validators <n>", "how many", whole(1, SEATS_MAX), 4)
-  .option("--payload <size>", "bytes of a full block: 0, 100k, 1m or 4m", payloadName, "0")
-  .option("--blocks <n>", "how many to measure", whole(1, BLOCKS_MAX), 20)
-  .addOption(countOption("--seed <n>", "decides all that is random", 1n))
+  .option("--validators <n>", "number of validators", whole(1, SEATS_MAX), 4)
+  .option("--payload <size>", "size of a full block: 0, 100k, 1m or 4m", payloadName, "0")
+  .option("--blocks <n>", "number of blocks to measure", whole(1, BLOCKS_MAX), 20)
+  .addOption(countOption("--seed <n>", "random seed", 1n))
   .parse()
   .opts<Options>();
 const result = await measure(validators, payload, BigInt(blocks), seed);

@@ -132,7 +132,7 @@ describe("headers", () => {
     expect(await ask(keccakHash(Uint8Array.of(1)), 3)).toEqual({ kind: "headers", headers: [] });
   });
 
-  it("LIMIT-1: below a final block are read by height, and only those of another branch by hash", async () => {
+  it("LIMIT-1: reads the ancestors of a final block by height, and other headers by hash", async () => {
     const asked: Hash[] = [];
     const [branch, last] = [chainOf(30, 1n), at(30)];
     const known = new Map([...headers, ...branch].map((header) => [Header.hash(header), header]));
@@ -163,7 +163,7 @@ describe("payloads", () => {
     ];
   }
 
-  it("SYNC-4: that are missing are each listed once", async () => {
+  it("SYNC-4: lists each missing payload once", async () => {
     expect(await given([-1, 3, -1])).toEqual([[1], [0, 2]]);
   });
 

@@ -222,7 +222,7 @@ describe("SequencerBond", () => {
       }
     });
 
-    it("needs the header and the output that the game is about", async () => {
+    it("requires the header and output root that the game claims", async () => {
       const game = await wonGame(block);
       const other = l2Block(301n);
       const signature = await sign(301n, lie);

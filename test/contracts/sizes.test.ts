@@ -24,7 +24,7 @@ function sizes(): [name: string, bytes: number][] {
 
 describe("contract sizes", () => {
   for (const [name, bytes] of sizes()) {
-    it(`SIZE-1: ${name} has ${bytes.toLocaleString("en")} bytes, at least 2 kB below the limit of EIP-170`, () => {
+    it(`${name} has ${bytes.toLocaleString("en")} bytes, at least 2 kB below the limit of EIP-170`, () => {
       expect(bytes).to.be.at.most(CODE_BYTES_MAX);
     });
   }

@@ -221,7 +221,7 @@ describe("blst agrees with noble", () => {
 describe("cachedDecoder", () => {
   const keyOf = (index: number): Uint8Array => numberToBytesBE(BigInt(index), 4);
 
-  it("BOUND: caches the newest valid keys, up to the limit", () => {
+  it("caches the newest valid keys, up to the limit", () => {
     const decoded: number[] = [];
     const decode = cachedDecoder((bytes) => decoded.push(Number(bytesToNumberBE(bytes))));
     for (let index = 0; index < DECODED_KEYS_MAX; index++) decode(keyOf(index));
@@ -232,7 +232,7 @@ describe("cachedDecoder", () => {
     expect(decoded.slice(DECODED_KEYS_MAX)).toEqual([DECODED_KEYS_MAX, 0]);
   });
 
-  it("BOUND: does not cache invalid keys", () => {
+  it("does not cache invalid keys", () => {
     let asked = 0;
     const decode = cachedDecoder(() => {
       asked += 1;

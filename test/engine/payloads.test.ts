@@ -258,7 +258,7 @@ describe("PayloadKeeper", () => {
     expect(crowded.certified).toEqual([]);
   });
 
-  it("BOUND: evicts the oldest view when the block limit is exceeded", async () => {
+  it("evicts the oldest view when the block limit is exceeded", async () => {
     const { keeper } = await openPayloads();
     const at = (view: number): Header.Header => ({ ...header, viewNumber: View(BigInt(view)) });
     for (let view = 1; view <= BLOCKS_MAX; view++) keeper.learn(at(view), View(BigInt(view)));

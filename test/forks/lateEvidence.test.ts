@@ -181,7 +181,7 @@ describe("a late finalization of a conflicting block", () => {
     expect([offences(), forks]).toEqual([["S2"], []]);
   });
 
-  it("ACC-3: from an epoch that a resume has ended is not a fork", async () => {
+  it("ACC-3: a finalization from an epoch that a resume has ended is not a fork", async () => {
     const tip = at(own, LENGTH);
     const resume = { epoch: Epoch(3n), committee: CommitteeId(2n), block: Header.hash(tip), height: tip.height };
     await chain.takeResume(resume);

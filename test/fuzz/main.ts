@@ -10,7 +10,7 @@ const { seconds } = commandLine(
   "fuzz",
   "feeds random and mutated bytes to every decoder; a failure prints its seed and a minimal input",
 )
-  .option("--seconds <n>", "how long", positive, 60)
+  .option("--seconds <n>", "how long to run", positive, 60)
   .parse()
   .opts<{ readonly seconds: number }>();
 const untilMs = systemClock.monotonicMs() + seconds * 1_000;

@@ -127,7 +127,7 @@ describe("ETH-6: a block that was considered final", () => {
     expect([state.stake.committees.length, state.block?.hash]).toEqual([1, l1.hashAt(l1.head)]);
   });
 
-  it("disappears with its chain: a restarted development chain is read from the beginning", async () => {
+  it("is discarded if a development chain restarts, which is then read from the beginning", async () => {
     begin();
     l1.mine(1_000);
     const file = join(folder, "l1-events");

@@ -98,7 +98,7 @@ describe("ranges", () => {
     return asked;
   }
 
-  it("are halved until L1 accepts them, and stay there", async () => {
+  it("are halved until L1 accepts them, and then keep that size", async () => {
     const size = new RangeSize(100n);
     expect(await sizes(30n, 109n, size)).toEqual([100, 50, 25, 25, 25, 25, 10]);
     expect(await sizes(30n, 24n, size)).toEqual([25]);

@@ -136,7 +136,7 @@ describe("incoming requests", () => {
     expect([made.sent.length, count]).toEqual([3, 1]);
   });
 
-  it("DA-11: with the same id each get a response", async () => {
+  it("DA-11: requests with the same id each get a response", async () => {
     const numbers = new Map<number, Question>();
     let pair: readonly [Question, Question] | undefined;
     for (let tries = 0; pair === undefined; tries++) {
@@ -156,7 +156,7 @@ describe("incoming requests", () => {
 });
 
 describe("messages from members", () => {
-  it("WIRE-1: that are malformed are penalized, and do no harm", async () => {
+  it("WIRE-1: malformed messages are penalized, and do no harm", async () => {
     const heard: Message[] = [];
     const { hear, settle, penalties } = scriptedMesh({ epoch: (_, message) => void heard.push(message) });
     for (const bytes of [new Uint8Array(0), Uint8Array.of(255, 1), encode(vote).slice(0, 9)]) hear(peerOf(1), bytes);
@@ -176,7 +176,7 @@ describe("messages from members", () => {
     expect([rested, heard]).toEqual([[peerOf(1)], ["vote"]]);
   });
 
-  it("WIRE-4: that this node cannot handle cost their sender the connection", async () => {
+  it("WIRE-4: disconnects a peer if handling its message throws", async () => {
     const failing = (): void => {
       throw new RangeError("a surprise");
     };

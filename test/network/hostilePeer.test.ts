@@ -157,14 +157,14 @@ describe("a hostile peer", () => {
     await exchange();
   });
 
-  it("NET-1: with an unlisted key is refused", async () => {
+  it("NET-1: a peer with an unlisted key is refused", async () => {
     const { a, exchange } = await honestPair();
     await intrude(a, "stranger");
     await eventually(() => ended(a, "unknown-key") === 1);
     await exchange();
   });
 
-  it("NET-1: with the wrong key at a peer's address is detected by the dialling node", async () => {
+  it("NET-1: a peer with the wrong key at a peer's address is detected by the dialling node", async () => {
     const a = await join("a");
     const impostor = await join("impostor");
     const victim = await createIdentity(seedOf("victim"));
@@ -173,7 +173,7 @@ describe("a hostile peer", () => {
     expect(a.peers()[0]).toMatchObject({ id: victim.id, connected: false, lastDisconnect: "wrong-key" });
   });
 
-  it("NET-9: with a different protocol version is told why it is refused", async () => {
+  it("NET-9: a peer with a different protocol version is told why it is refused", async () => {
     const { a } = await honestPair();
     const socket = await attack(a, await createIdentity(seedOf("attacker")));
     socket.write(hello(PROTOCOL_VERSION + 1));
@@ -227,7 +227,7 @@ describe("a hostile peer", () => {
     await atA.until(() => atA.messages.some(({ bytes }) => bytes.length === MESSAGE_BYTES_MAX));
   });
 
-  it("NET-6: that repeatedly sends malformed frames is banned", async () => {
+  it("NET-6: a peer that repeatedly sends malformed frames is banned", async () => {
     const { a, exchange } = await honestPair();
     for (let i = 0; i < 2; i++) {
       const socket = await intrude(a);
@@ -240,7 +240,7 @@ describe("a hostile peer", () => {
     await exchange();
   });
 
-  it("NET-4: that floods is paused, without affecting other peers", async () => {
+  it("NET-4: a peer that floods is paused, without affecting other peers", async () => {
     const { a, atA, exchange } = await honestPair({ framesPerSecondMax: 1_000 });
     const socket = await intrude(a, "flooder");
     await eventually(() => a.stats().connected === 2);
@@ -252,7 +252,7 @@ describe("a hostile peer", () => {
     expect(atA.messages.filter(({ from }) => from === HOSTILE[1]?.id).length).toBeLessThan(total / 2);
   });
 
-  it("NET-3: that does not read costs bounded memory, loses its own messages, and is dropped", async () => {
+  it("NET-3: a peer that does not read costs bounded memory, loses its own messages, and is dropped", async () => {
     const { a, exchange } = await honestPair({
       times: { stallMs: 1_500, idleMs: 60_000, pingMs: 60_000 },
       queue: { bytesMax: 1_000_000 },
@@ -274,7 +274,7 @@ describe("a hostile peer", () => {
     await exchange();
   });
 
-  it("NET-11: that never finishes its messages uses bounded memory, and the oldest is dropped first", async () => {
+  it("NET-11: a peer that never finishes its messages uses bounded memory, and the oldest is dropped first", async () => {
     const { a, exchange } = await honestPair({ unfinishedBytesMax: 12 * FRAGMENT_BYTES });
     const begin = async (name: string): Promise<TLSSocket> => {
       const socket = await intrude(a, name);
@@ -292,7 +292,7 @@ describe("a hostile peer", () => {
     await exchange();
   });
 
-  it("NET-5: that stops at any step of the handshake is disconnected", async () => {
+  it("NET-5: a peer that stops at any step of the handshake is disconnected", async () => {
     const { a, exchange } = await honestPair({ times: { handshakeMs: 200, idleMs: 2_500, pingMs: 500 } });
     plain(a);
     await eventually(() => ended(a, "handshake-timeout") === 1);
@@ -324,7 +324,7 @@ describe("a hostile peer", () => {
     await atC.connected(a.self);
   });
 
-  it("NET-8: that forces the port to close affects neither open connections nor members that the node can dial", async () => {
+  it("NET-8: a peer that forces the port to close affects neither open connections nor members that the node can dial", async () => {
     const { a, b, exchange } = await honestPair({
       caps: { strangersPerSecond: 0, attemptsPerSecond: 0, closedMs: 600_000 },
     });
@@ -383,7 +383,7 @@ describe("a hostile peer", () => {
     await expect(join("b", { listen: a.address })).rejects.toBeInstanceOf(ListenError);
   });
 
-  it("that sends garbage instead of TLS records loses only its own connection", async () => {
+  it("a peer that sends garbage instead of TLS records loses only its own connection", async () => {
     const { a, exchange } = await honestPair();
     const raw = plain(a);
     const identity = await createIdentity(seedOf("attacker"));

@@ -56,7 +56,7 @@ const votesOf = (said: readonly Message[]): bigint[] => {
 };
 
 describe("a node", () => {
-  it("SYNC-1: with a seat catches up first, and then votes in the epoch of the newest block", async () => {
+  it("SYNC-1: a node with a seat catches up first, and then votes in the epoch of the newest block", async () => {
     const isolated = await coreWith([...firstEpoch, ...nextEpochOf(firstEpoch, 3)]);
     expect(new Set(votesOf(await pass(isolated, 5_000)))).toEqual(new Set([2n]));
     expect(isolated.core.status()).toMatchObject({ epoch: 2n, validator: 4n });

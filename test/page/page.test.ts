@@ -275,7 +275,7 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
       "Commission decreases": "apply immediately",
       "Operator’s bond": `${tokens(await table.BOND(), 0)} DEVCREMA`,
       "Minimum stake for a seat": `${tokens(await table.MIN_SEAT_STAKE(), 0)} DEVCREMA`,
-      "New committee at most every": span(Number(await table.ROTATION_INTERVAL()) * 1_000),
+      "Minimum time between committees": span(Number(await table.ROTATION_INTERVAL()) * 1_000),
       "Staking contract": network.book.stakeTable,
     });
     // The maximum rises slowly, and the page rounds it up to 0.1%.

@@ -68,7 +68,7 @@ describe("WorkQueue", () => {
     expect(finish()).toEqual(["vote", "block", "bulk"]);
   });
 
-  it("BOUND: rejects work beyond a payer's byte limit, but drops bulk work to make room for urgent work", () => {
+  it("rejects work beyond a payer's byte limit, but drops bulk work to make room for urgent work", () => {
     const { offer, finish } = setUp(10);
     expect(offer("a", 6, "bulk", "dropped")).toBe(true);
     expect(offer("a", 6, "bulk")).toBe(false);
@@ -78,14 +78,14 @@ describe("WorkQueue", () => {
     expect(finish().sort()).toEqual(["b", "urgent"]);
   });
 
-  it("BOUND: accepts a single item of any size, and limits the number of small ones", () => {
+  it("accepts a single item of any size, and limits the number of small ones", () => {
     const { offer } = setUp(10);
     expect(offer("long", 11)).toBe(true);
     for (let piece = 0; piece < WORK_PER_PAYER_MAX; piece++) expect(offer("a", 0)).toBe(true);
     expect(offer("a", 0)).toBe(false);
   });
 
-  it("BOUND: evicts the idle payer that has used the least time", () => {
+  it("evicts the idle payer that has used the least time", () => {
     const { queue, offer, finish, done } = setUp();
     queue.charge("debtor", 5);
     for (let payer = 0; payer < PAYERS_MAX + 10; payer++) queue.charge(`passer-by ${String(payer)}`, 1);

@@ -5,7 +5,7 @@ import type { ValidatorPlan } from "./world.ts";
 
 type Weights = readonly bigint[];
 
-/** Weights of `seats` seats: equal, skewed, one that nearly holds a third, or with dust. */
+/** Draws weights: equal, skewed, with one seat just under a third, or with tiny seats. */
 function weightProfile(random: Random, seats: number): { readonly name: string; readonly weights: Weights } {
   const full = 65_535n;
   switch (below(random, 4)) {

@@ -56,7 +56,7 @@ export const SURROUNDINGS: Readonly<Record<string, Sabotage>> = { journal, sync,
 /** All names that `npm run simulate -- --sabotage <name>` accepts. */
 export const SABOTAGES: readonly string[] = [...Object.keys(SURROUNDINGS), ...Object.keys(BROKEN_RULES)];
 
-/** The first seed that exposes a planted fault, and how it showed. */
+/** The first seed that exposes an injected fault, and the violation that it caused. */
 export interface Notice {
   readonly sabotage: string;
   /** Null if none of the seeds did. */

@@ -18,7 +18,7 @@ const SABOTAGED_SEEDS = 200n;
 
 describe("simulation", () => {
   it(
-    `SAFE, LIVE, BOUND: ${String(SEEDS)} seeds satisfy every invariant, and none stalls`,
+    `${String(SEEDS)} seeds satisfy every invariant, and none stalls`,
     { timeout: 120_000 },
     async () => {
       const seeds = Array.from({ length: SEEDS }, (_, index) => BigInt(index) + 1n);

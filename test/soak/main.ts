@@ -16,8 +16,8 @@ const { minutes, validators, killEvery, rate, dataDir, json } = commandLine(
   "soak",
   "kills validators under load; exits with 1 on lost or duplicated transactions, conflicts, memory growth or stalls",
 )
-  .option("--minutes <n>", "how long", positive, 10)
-  .option("--validators <n>", "processes", whole(VALIDATORS_MIN, VALIDATORS_MAX), 5)
+  .option("--minutes <n>", "how long to run", positive, 10)
+  .option("--validators <n>", "number of validator processes", whole(VALIDATORS_MIN, VALIDATORS_MAX), 5)
   .option("--kill-every <seconds>", "average time between kills", positive, 5)
   .option("--rate <n>", "transactions per second", positive, 40)
   .option("--data-dir <directory>", "keep everything here instead of in a temporary directory")

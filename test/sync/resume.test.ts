@@ -61,7 +61,7 @@ describe("a resume that L1 has applied", () => {
     },
   );
 
-  it("RESUME-6: from another branch fetches that branch, with payloads but without certificates", async () => {
+  it("RESUME-6: a node on another branch fetches that branch, with payloads but without certificates", async () => {
     const { chain, take } = await world(holderOf("other", others));
     const last = expectPresent(others.at(-1), "a header");
     expect(await take(resumeOf(last))).toBe(true);

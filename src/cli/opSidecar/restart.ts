@@ -20,7 +20,7 @@ export function addOpRestart(group: Command): void {
   addPublishOptions(group.command("restart"))
     .description("continue a chain that has stopped, from a block that its nodes and L1 agree on")
     .requiredOption("--op-node <url>", "RPC address of an op-node of the chain, preferably a follower's", httpUrl)
-    .option("--from <number>", "number of that block (default: the latest such block)", wholeNumber)
+    .option("--from <number>", "block to continue from (default: the latest that op-node and L1 agree on)", wholeNumber)
     .action(restart);
 }
 

@@ -52,7 +52,7 @@ export function addAccountOptions(command: Command): Command {
       ),
     )
     .addOption(
-      new Option("--wallet <kind>", "browser: a wallet in your browser, or a hardware wallet through it").choices([
+      new Option("--wallet <kind>", "use a browser wallet, or a hardware wallet connected to one").choices([
         "browser",
       ]),
     )

@@ -54,7 +54,7 @@ export function addStake(program: Command): void {
   addTransactionAction(
     transfer.requiredOption(
       "--recipient <address>",
-      "the new owner; capital letters in the address are a checksum",
+      "the new owner; a mixed-case address must have a valid checksum",
       l1Address,
     ),
     transferTicket,
@@ -151,7 +151,7 @@ async function planUndelegate(account: Account, options: UndelegateOptions): Pro
           ["you get it back", `on ${when(backMs)}, when you can withdraw the ticket`],
           [
             "until then",
-            `it earns nothing, and can still be slashed, which can delay it by ${unbondingOf(terms)} more. You cannot cancel this`,
+            `it earns nothing, and can still be slashed, which can delay the withdrawal by another ${unbondingOf(terms)}. You cannot cancel this`,
           ],
           ["you can lose", riskOf(terms, amount, backMs, token)],
         ],

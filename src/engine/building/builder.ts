@@ -46,7 +46,7 @@ export interface BuilderPorts {
   readonly state: () => State;
   /** Whether this node knows the transactions of all final blocks. */
   readonly knowsAllPayloads: () => boolean;
-  /** INDEX-5 */
+  /** INDEX-5: computes a handover's index, once this node has all the payloads that it covers. */
   readonly indexOn: Indexer["indexOn"];
   readonly feed: (event: Event) => void;
 }

@@ -7,7 +7,7 @@ import type { Clock } from "../../runtime/clock.ts";
 
 /** How many leaders get a transaction at once. */
 const LEADERS = 2;
-/** A block is known to be final this many views after its own. */
+/** How many views it takes to learn that a block is final. */
 const VIEWS_TO_FINALITY = 1n;
 /** The value of `until` for a transaction that no leader has yet. It is sent when the first view begins. */
 const NO_VIEW = -VIEWS_TO_FINALITY;
@@ -38,7 +38,7 @@ interface Own {
   readonly transaction: Transaction.Transaction;
   /** The seats of the leaders that it was sent to. */
   readonly given: Set<number>;
-  /** The last view that one of those leaders leads. */
+  /** The last view led by any of those leaders. */
   until: bigint;
 }
 

@@ -23,7 +23,7 @@ export interface Signatory {
 export interface Signed {
   /** Only this block and higher ones may be signed. Undefined if the key has signed nothing. */
   readonly number: bigint | undefined;
-  /** Undefined if the number was closed without a signature. */
+  /** Undefined if the number was marked as used without being signed. */
   readonly hash: Hash | undefined;
 }
 

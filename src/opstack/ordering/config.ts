@@ -2,7 +2,7 @@ import { readConfig, type Relation, type Sources, type Table, type Values } from
 import { httpUrl, oneOf, optional, port, text } from "../../config/fieldParsers.ts";
 import { LEASE_RELATION, SHARED_FIELDS } from "../sharedSettings.ts";
 
-/** Settings of `crema op-order run`; each row is a flag, an environment variable and a field of the configuration file. */
+/** Settings of `crema op-order run`. Each can be set by flag, environment variable or configuration file. */
 export const ORDERING_FIELDS = {
   gethUrl: { env: "CREMA_OP_GETH_URL", description: "public RPC URL of op-geth (--http.port)", parse: httpUrl },
   host: {

@@ -8,7 +8,7 @@ import { attributesIn, type L1Attributes } from "../checks/l1Attributes.ts";
 import { quantity, type Payload } from "../payload.ts";
 import type { UserTransaction } from "./userTransaction.ts";
 
-/** The data from a block's fields and deposits that decides which transactions can follow. */
+/** The block properties that determine which transactions are eligible. */
 export interface Terms {
   /** Seconds. */
   readonly timestamp: bigint;

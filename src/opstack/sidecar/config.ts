@@ -23,7 +23,7 @@ const peer = (value: string): Peer => {
   return { name: value.slice(0, at), url: httpUrl(value.slice(at + 1)) };
 };
 
-/** Settings of one sidecar; each row is a flag, an environment variable and a field of the configuration file. */
+/** Settings of one sidecar. Each can be set by flag, environment variable or configuration file. */
 export const SIDECAR_FIELDS = {
   owner: {
     env: "CREMA_OP_OWNER",

@@ -1,5 +1,5 @@
 /**
- * TURN-1: how many places a checker is behind the last submitter. With 0, it submits at once.
+ * TURN-1: a checker's rank after the last submitter. Rank 0 submits immediately.
  *
  * @param own The checker's index in the settings.
  * @param last The last submitter's index, if there is one.

@@ -3,7 +3,7 @@ import { httpUrl, list, oneOf, port, text } from "../../config/fieldParsers.ts";
 import { SHARED_FIELDS } from "../sharedSettings.ts";
 import { BLOCK_TAGS } from "./blockTags.ts";
 
-/** Settings of `crema op-tags run`; each row is a flag, an environment variable and a field of the configuration file. */
+/** Settings of `crema op-tags run`. Each can be set by flag, environment variable or configuration file. */
 export const TAGS_FIELDS = {
   gethUrl: { env: "CREMA_OP_GETH_URL", description: "public RPC URL of op-geth (--http.port)", parse: httpUrl },
   sidecarUrl: {

@@ -93,20 +93,20 @@ describe("votes", () => {
     expect(events).toMatchObject([{ type: "vote", from: peerOf(0) }]);
   });
 
-  it("VOTE-1: from a peer without a seat are ignored but not penalized, as it may be a member ahead of L1", async () => {
+  it("VOTE-1: ignores votes from a peer without a seat, but does not penalize it, as it may be a member ahead of L1", async () => {
     const { hear, events, penalties } = await setUp();
     hear(vote(0), 50);
     expect([events, penalties]).toEqual([[], []]);
   });
 
-  it("VOTE-1: from two seats that share a transport key are both accepted", async () => {
+  it("VOTE-1: accepts votes from two seats that share a transport key", async () => {
     const shared = members.map((member) => ({ ...member, transportKey: new Uint8Array(32).fill(9) }));
     const { hear, events, penalties } = await setUp(committeeOf(shared));
     for (const seat of [0, 1]) hear(vote(seat), 8);
     expect([events.length, penalties]).toEqual([2, []]);
   });
 
-  it("DA-3: with an invalid shard are penalized, but still counted", async () => {
+  it("DA-3: penalizes a vote with an invalid shard, but still counts it", async () => {
     const { hear, payloads, events, penalties } = await setUp();
     const { header, block, dispersal } = proposedBlock(5_000);
     payloads.learn(header, View(1n));
@@ -137,7 +137,7 @@ describe("proposals", () => {
     expect([payloads.holdsOwnShards(long.block), penalties]).toEqual([false, ["invalid-message: payload"]]);
   });
 
-  it("DA-5: that are repeated deliver lost shards", async () => {
+  it("DA-5: a repeated proposal delivers lost shards", async () => {
     const { hear, payloads, events, penalties } = await setUp();
     hear({ type: "proposal", proposal, body: { kind: "none" } }, LEADER);
     expect(payloads.holdsOwnShards(block)).toBe(false);
@@ -145,7 +145,7 @@ describe("proposals", () => {
     expect([events.length, payloads.holdsOwnShards(block), penalties]).toEqual([1, true, []]);
   });
 
-  it("PROP-3: with an invalid signature are penalized and discarded", async () => {
+  it("PROP-3: discards and penalizes a proposal with an invalid signature", async () => {
     const { hear, payloads, events, penalties } = await setUp();
     const forged = { ...proposal, signature: signedBy(OTHER, nullify).signature };
     hear({ type: "proposal", proposal: forged, body: { kind: "whole", payload } }, LEADER);
@@ -167,7 +167,7 @@ describe("certificates", () => {
     ]);
   });
 
-  it("ACC-5: that are forged are rejected, whoever relays them", async () => {
+  it("ACC-5: rejects forged certificates, whoever relays them", async () => {
     const { hear, inbox, events, signed, penalties } = await setUp();
     const weak = certify(nullify, [0, 1]);
     hear({ type: "certificate", certificate: weak }, OTHER);

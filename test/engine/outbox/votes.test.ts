@@ -140,7 +140,7 @@ describe("Votes", () => {
     expect(sent).toHaveLength(OTHERS.length);
   });
 
-  it("BOUND: limits the number of votes waiting for the signer", async () => {
+  it("limits the number of votes waiting for the signer", async () => {
     const { votes, signed } = await setUp();
     for (let view = 1; view <= SIGNING_MAX + 1; view++) votes.sign(nullify(BigInt(view)));
     await votes.settled();

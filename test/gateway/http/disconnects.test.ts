@@ -37,7 +37,7 @@ async function receive(...requests: readonly string[]) {
 }
 
 describe("a client that disconnects frees its quota", () => {
-  it("API-10: before its response is ready", async () => {
+  it("API-10: frees the quota if the response is not ready yet", async () => {
     const unsent = new UnsentResponses(systemClock, 1_000);
     const { response, socket, disconnect } = await receive(GET);
     await disconnect();

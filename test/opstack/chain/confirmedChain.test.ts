@@ -114,7 +114,7 @@ describe("CHAIN-5: a block to continue from", () => {
     expect(state.head).toEqual(blockId(2n, "other"));
   });
 
-  it("can be one that only L1 has", () => {
+  it("can be a block that only L1 has", () => {
     const ahead = settingsEntry(settingsOf(keys, { serial: 2, continueFrom: four }));
     expect(read([published, block1, ahead]).state.head).toEqual(four);
   });

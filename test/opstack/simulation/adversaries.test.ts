@@ -177,7 +177,7 @@ test("CHAIN-2: one checker cannot keep another busy with many blocks", async () 
   expect(Math.min(...world.heads)).toBeGreaterThanOrEqual(13);
 });
 
-test("a sequencer that is not a checker is left alone", async () => {
+test("a sidecar does not stop a sequencer that is no longer a checker", async () => {
   const world = new World();
   for (const name of ["a", "b", "former"]) world.add(name);
   world.begin();

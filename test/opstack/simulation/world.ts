@@ -182,7 +182,7 @@ export class World {
   readonly owner = seedOf("owner");
   readonly chain: Chain;
   readonly sets: NodeSet[] = [];
-  /** Blocks that no execution client but their builder's accepts. */
+  /** Blocks that only their builder's execution client accepts. */
   readonly wrong = new Set<Hash>();
   #sent = 0;
   #serial = 0;

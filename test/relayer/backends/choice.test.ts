@@ -12,7 +12,7 @@ import { silentLogger, type Logger } from "../../../src/runtime/logger.ts";
 import { provideDatabase, redisServerPath, temporaryFolder } from "../support/backends.ts";
 
 describe.runIf(redisServerPath !== undefined)("the socket folder of a killed relayer's private server", () => {
-  it("is the only thing that the next relayer with the same data folder removes", async () => {
+  it("is removed by the next relayer with the same data folder, and nothing else is", async () => {
     const folder = temporaryFolder();
     const [stale, foreign] = [
       mkdtempSync(join(tmpdir(), "crema-redis-")),

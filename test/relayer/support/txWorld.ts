@@ -38,7 +38,7 @@ export const LIMITS: TxLimits = {
   retryAfterMs: 1_000,
 };
 
-/** One key, one L1 node that mines when told to, and a transaction manager that ticks when told to. */
+/** One key, with a manually mined L1 and a manually ticked transaction manager. */
 export interface TxWorld {
   readonly anvil: Anvil;
   readonly clock: ManualClock;

@@ -12,7 +12,7 @@ export const EPOCH_LENGTH = 10n;
 /** The relayer has a dedicated account, so its nonce shows how much it has sent. */
 export const RELAYER_KEY = `0x${"5e".repeat(32)}`;
 
-/** L1 node process, real contracts with a committee of four, a chain they sign, and a node's HTTP interface. */
+/** An L1 node with the contracts, a committee of four, a signed chain and a node's HTTP API. */
 export interface World {
   readonly anvil: Anvil;
   readonly deployment: Deployment;

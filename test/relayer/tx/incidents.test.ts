@@ -241,7 +241,7 @@ describe("incidents, against a real L1 node", () => {
     expect([kindOf("a"), read]).toEqual(["mined", 1]);
   });
 
-  it("TX-13: an L1 node that syncs from its first block shows every nonce as free: nothing is signed", async () => {
+  it("TX-13: signs nothing while a resyncing L1 node reports used nonces as free", async () => {
     let isSyncing = false;
     const chain = withOverrides(world.chain, {
       status: async (address) => {

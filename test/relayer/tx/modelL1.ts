@@ -42,7 +42,7 @@ export const CALM: Conditions = { baseFee: 5n * GWEI, minTip: 0n, roomTip: 0n, c
 /** How the contracts respond to a call; `until` and `from` are block numbers. */
 export type Fate =
   | { readonly kind: "works" }
-  /** Refused without a reason, until L1 has reached some block. */
+  /** Reverts without a reason until L1 reaches a given block. */
   | { readonly kind: "early"; readonly until: number }
   /** Refused with an error that says "not yet". */
   | { readonly kind: "waits"; readonly until: number }

@@ -174,7 +174,7 @@ describe("the transaction manager against a real L1 node", () => {
     expect(kindOf("a")).toBe("mined");
   });
 
-  it("TX-6: a nonce that another wallet used is given up, and the call goes out in the next (OZ 818)", async () => {
+  it("TX-6: abandons a nonce that another wallet used, and resends with the next one (OZ 818)", async () => {
     await world.manager.offer(world.intent("a"));
     await world.manager.tick();
     await world.anvil.rpc("anvil_dropAllTransactions");
@@ -265,7 +265,7 @@ describe("the transaction manager against a real L1 node", () => {
 
   it("TX-4: a transaction that reverts is paid for once: L1 reports the reason, and the call is not sent again", async () => {
     const reverting = world.intent("boom", { to: "0x00000000000000000000000000000000000000bb" });
-    // Succeeds in the preflight, reverts when mined: the code appears in between.
+    // Succeeds in the preflight, but reverts when mined, because the code is deployed in between.
     await world.manager.offer(reverting);
     await world.manager.tick();
     await world.anvil.rpc("anvil_setCode", [reverting.to, REFUSING]);
