@@ -35,7 +35,7 @@ const schema = z.strictObject({
 export type Parameters = Readonly<z.infer<typeof schema>>;
 
 /** The parameters are invalid. The message names the file and every invalid field. */
-export class ParametersError extends Error {
+class ParametersError extends Error {
   override readonly name = "ParametersError";
 }
 

@@ -1,3 +1,4 @@
+import { WAD } from "../src/l1/stakeRules.ts";
 import { span } from "../src/runtime/span.ts";
 
 /** Formats numbers, times and amounts for display. */
@@ -5,7 +6,6 @@ import { span } from "../src/runtime/span.ts";
 export { span };
 
 const DECIMALS = 18;
-const WAD = 10n ** 18n;
 /** Differences below this amount are treated as rounding errors. */
 export const DUST = 10n ** 12n;
 const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];

@@ -11,8 +11,8 @@ import { intentSchema } from "./tx/records.ts";
 const payloadSchema = z.object({ intent: intentSchema, askedAtMs: z.number() });
 
 /** How many finished jobs are kept for the dashboard. */
-export const COMPLETED_KEPT = 200;
-export const FAILED_KEPT = 1_000;
+const COMPLETED_KEPT = 200;
+const FAILED_KEPT = 1_000;
 /** A job is marked as failed after this many attempts. */
 export const ATTEMPTS = 8;
 /** JOB-3: the cooldown before a finished job can be added again. */

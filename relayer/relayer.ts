@@ -4,7 +4,7 @@ import { sleep, type CancelTimer, type Clock } from "../src/runtime/clock.ts";
 import type { Logger } from "../src/runtime/logger.ts";
 import type { Random } from "../src/runtime/random.ts";
 import { toHex } from "../src/codec/hex.ts";
-import { createNotifier, type Notifier } from "./notifier.ts";
+import { createWakeup, type Wakeup } from "./wakeup.ts";
 import { createSources, type Ports } from "./assemble.ts";
 import type { JobWorker, QueueBackend } from "./backends/backend.ts";
 import type { RelayerConfig } from "./config.ts";
@@ -59,7 +59,7 @@ export interface RelayerStatus {
 export class Relayer {
   readonly #options: RelayerOptions;
   readonly #owner: string;
-  readonly #notifier: Notifier;
+  readonly #wakeup: Wakeup;
   /** Suppresses repeats, because the loops would otherwise log the same warning in every round. */
   readonly #logger: Logger;
   #queue: IntentQueue | undefined;
@@ -84,7 +84,7 @@ export class Relayer {
   constructor(options: RelayerOptions) {
     this.#options = options;
     this.#owner = toHex(options.random.bytes(16));
-    this.#notifier = createNotifier(options.clock);
+    this.#wakeup = createWakeup(options.clock);
     this.#logger = withoutRepeats(options.logger, options.clock);
   }
 
@@ -94,7 +94,7 @@ export class Relayer {
     this.#store = await ports.openStore();
     this.#queue = await openQueue(backend, ports.queue, clock, logger);
     this.#hints = ports.watchHeads(() => {
-      this.#notifier.notify();
+      this.#wakeup.notify();
     });
     this.#loop = this.#run(this.#store, this.#queue);
   }
@@ -224,7 +224,7 @@ export class Relayer {
       await this.#startWorker();
       const rounds = this.#decide(session, queue);
       const isOver = (): boolean => this.#stopped || (this.#draining && isIdle(session));
-      await runSession(session, isOver, { pollMs: config.pollMs, notifier: this.#notifier, logger: this.#logger });
+      await runSession(session, isOver, { pollMs: config.pollMs, wakeup: this.#wakeup, logger: this.#logger });
       this.#session = undefined;
       await this.#worker?.pause(true);
       await rounds;
@@ -278,7 +278,7 @@ export class Relayer {
       offer: async (intent, askedAtMs) => {
         if (this.#session === undefined) throw new Error("standing by");
         const status = await this.#session.manager.offer(intent, askedAtMs);
-        if (status.kind === "planned") this.#notifier.notify();
+        if (status.kind === "planned") this.#wakeup.notify();
         return status;
       },
       ended: (kind, outcome) => {

@@ -6,7 +6,7 @@ import type { ClientReader } from "./l1/reader.ts";
  * Reads the state of the light client and of Crema. Rejects if the client's chain is unavailable, but tolerates
  * unavailable nodes. TX-14: the contracts are reread only if the chain's head has changed since `last`.
  */
-export async function readState({ reader, stake, nodes, logger }: ClientSources, last?: State): Promise<State> {
+async function readState({ reader, stake, nodes, logger }: ClientSources, last?: State): Promise<State> {
   await stake.refresh();
   const final = nodes.newest().catch((error: unknown) => {
     logger.warn("no node is responding", { error });

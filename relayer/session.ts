@@ -2,7 +2,7 @@ import { L1UnavailableError } from "../src/l1/l1Errors.ts";
 import type { Clock } from "../src/runtime/clock.ts";
 import type { Logger } from "../src/runtime/logger.ts";
 import type { QueueBackend } from "./backends/backend.ts";
-import type { Notifier } from "./notifier.ts";
+import type { Wakeup } from "./wakeup.ts";
 import type { Ports } from "./assemble.ts";
 import { FenceLostError, localLock, takeRedisLock, type KeyLock } from "./tx/keyLock.ts";
 import type { LevelStore } from "./tx/levelStore.ts";
@@ -60,9 +60,9 @@ async function takeLock(options: SessionOptions, lowestFence: number): Promise<K
 export async function runSession(
   { manager }: Session,
   stopped: () => boolean,
-  options: { readonly pollMs: number; readonly notifier: Notifier; readonly logger: Logger },
+  options: { readonly pollMs: number; readonly wakeup: Wakeup; readonly logger: Logger },
 ): Promise<void> {
-  const { pollMs, notifier, logger } = options;
+  const { pollMs, wakeup, logger } = options;
   while (!stopped()) {
     try {
       await manager.tick();
@@ -74,6 +74,6 @@ export async function runSession(
       if (error instanceof L1UnavailableError) logger.warn("L1 is not responding", { error: error.message });
       else logger.error("round failed", { error });
     }
-    await notifier.wait(pollMs);
+    await wakeup.wait(pollMs);
   }
 }

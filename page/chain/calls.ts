@@ -2,6 +2,7 @@ import { getAddress, isCallException, Signature, TypedDataEncoder, type Transact
 
 import { approvalOf, permitFor, type Spending } from "../../src/l1/allowance.ts";
 import { isStakeTable, type CreationCode } from "../../src/l1/creations.ts";
+import { SLIPPAGE } from "../../src/l1/stakeRules.ts";
 import { sharesFor } from "../../src/l1/staking.ts";
 import { sleep, systemClock } from "../../src/runtime/clock.ts";
 import { stakeTableAbi } from "./contracts.ts";
@@ -17,8 +18,6 @@ export interface Call {
   readonly data: string;
 }
 
-/** Slippage tolerance as a divisor: the share price may rise by 0.1% before the transaction is mined. */
-const SLIPPAGE = 1_000n;
 const POLL_MS = 1_000;
 const EARLY_MS_MAX = 15_000;
 const MINED_MS_MAX = 10 * 60_000;

@@ -21,7 +21,7 @@ interface Tuning {
 }
 
 /** Separates the relayer's keys from others on the same server. */
-export const PREFIX = "crema";
+const PREFIX = "crema";
 
 /** The key written to check that Redis accepts writes. */
 const PROBE_KEY = `${PREFIX}:relayer:probe`;

@@ -15,7 +15,7 @@ export interface DashboardOptions {
   readonly password: string;
 }
 
-export const DASHBOARD_PATH = "/dashboard";
+const DASHBOARD_PATH = "/dashboard";
 export const PAGE_JOBS_MAX = 100;
 
 /** The browser loads nothing from other sites, and no other site can embed the dashboard. */

@@ -5,16 +5,13 @@ import { agreedValue } from "../../src/l1/agreement.ts";
 import type { L1Client } from "../../src/l1/l1Client.ts";
 import type { L1Block } from "../../src/l1/l1Data.ts";
 import { isL1Unavailable, L1DataError, L1UnavailableError } from "../../src/l1/l1Errors.ts";
+import { quantity } from "../../src/l1/quantity.ts";
 import type { RpcAnswer } from "../../src/l1/rpcRequest.ts";
 import { bestOutcome, type Call, type Chain, type Simulation } from "../tx/chain.ts";
 import type { Market } from "../tx/feePolicy.ts";
 import type { Mined } from "../tx/records.ts";
 import type { ChainStatus, Receipts } from "../tx/sendState.ts";
 
-const quantity = z
-  .string()
-  .regex(/^0x[0-9a-fA-F]{1,64}$/)
-  .transform((text) => BigInt(text));
 const hash = z
   .string()
   .regex(/^0x[0-9a-fA-F]{64}$/)

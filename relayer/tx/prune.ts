@@ -4,7 +4,7 @@ import type { ChainStatus } from "./sendState.ts";
 import { minedIn } from "./transitions.ts";
 
 /** Reverted intents are kept longest, because the relayer would resend a pruned one and pay for another revert. */
-export const REVERTED_MAX = 1024;
+const REVERTED_MAX = 1024;
 
 /**
  * How many mined but unfinalized transactions are kept: several hours' worth. Without a limit, they would fill the

@@ -11,7 +11,7 @@ const hash = z
   .transform(toHash);
 const hexData = z.string().regex(/^0x([0-9a-fA-F]{2})*$/);
 
-export const feesSchema = z.object({ maxFeePerGas: amount, maxPriorityFeePerGas: amount });
+const feesSchema = z.object({ maxFeePerGas: amount, maxPriorityFeePerGas: amount });
 
 export const intentSchema = z.object({
   id: hash,
@@ -35,7 +35,7 @@ export const verdictSchema = z.enum(["already-done", "unrecoverable", "other"]);
  * - `reverted`: it failed too often and will not be resent.
  * - `dropped`: it was superseded, rejected or done by another sender. See `verdict` and `reason`.
  */
-export const intentRecordSchema = z.object({
+const intentRecordSchema = z.object({
   kind: z.literal("intent"),
   revision: z.number().int(),
   intent: intentSchema,
@@ -53,7 +53,7 @@ export const intentRecordSchema = z.object({
   gasLimit: amount.nullable(),
 });
 
-export const attemptSchema = z.object({
+const attemptSchema = z.object({
   hash,
   raw: hexData,
   fees: feesSchema,
@@ -62,7 +62,7 @@ export const attemptSchema = z.object({
   signedAtMs: z.number(),
 });
 
-export const minedSchema = z.object({
+const minedSchema = z.object({
   hash,
   blockNumber: z.number().int(),
   blockHash: hash,
@@ -74,7 +74,7 @@ export const minedSchema = z.object({
 });
 
 /** A nonce, with the transactions that were signed for it. */
-export const slotRecordSchema = z.object({
+const slotRecordSchema = z.object({
   kind: z.literal("slot"),
   revision: z.number().int(),
   nonce: z.number().int().nonnegative(),
@@ -85,7 +85,7 @@ export const slotRecordSchema = z.object({
   consumedAt: z.object({ block: z.number().int(), atMs: z.number() }).nullable(),
 });
 
-export const recordSchema = z.discriminatedUnion("kind", [intentRecordSchema, slotRecordSchema]);
+const recordSchema = z.discriminatedUnion("kind", [intentRecordSchema, slotRecordSchema]);
 
 export type IntentRecord = Readonly<z.output<typeof intentRecordSchema>>;
 export type Attempt = Readonly<z.output<typeof attemptSchema>>;

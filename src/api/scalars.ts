@@ -11,7 +11,6 @@ import type { LeaseUse } from "../protocol/Transaction.ts";
  * describes itself in OpenAPI.
  */
 
-const UINT64_MAX = 2n ** 64n - 1n;
 const DECIMAL = /^(?:0|[1-9]\d{0,19})$/;
 
 /** A codec between a decimal uint64 and a branded integer. */
@@ -21,11 +20,11 @@ function uint64As<T extends bigint>(brand: (value: bigint) => T, name: string) {
       .string()
       .regex(DECIMAL, "expected a decimal integer")
       .meta({ description: `${name}: uint64, decimal` }),
-    z.custom<T>((value) => typeof value === "bigint" && value >= 0n && value <= UINT64_MAX, "expected a uint64"),
+    z.custom<T>((value) => typeof value === "bigint" && value >= 0n && value <= Scalars.U64_MAX, "expected a uint64"),
     {
       decode: (text, context) => {
         const value = BigInt(text);
-        if (value <= UINT64_MAX) return brand(value);
+        if (value <= Scalars.U64_MAX) return brand(value);
         context.issues.push({ code: "custom", message: "must be below 2^64", input: text });
         return z.NEVER;
       },

@@ -228,3 +228,4 @@ export const problem = z.looseObject({
   detail: z.string(),
   values: z.record(z.string(), z.json()),
 });
+export type Problem = z.output<typeof problem>;

@@ -1,5 +1,6 @@
 import { formatUnits, parseUnits } from "ethers";
 
+import { BASIS_POINTS, WAD } from "../l1/stakeRules.ts";
 import { OptionError } from "./options.ts";
 
 /**
@@ -9,8 +10,6 @@ import { OptionError } from "./options.ts";
 const DECIMALS = 18;
 const DIGITS_SHOWN = 4;
 const SYMBOL_LENGTH_MAX = 16;
-const WAD = 10n ** 18n;
-const BASIS_POINTS = 10_000n;
 const ETHER_DIGITS = 2;
 const MINUTE_MS = 60_000;
 

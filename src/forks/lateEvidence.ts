@@ -20,7 +20,7 @@ export const LATE_CHECKS_MAX = 64;
 /** How long it takes to read the certificates of a view from the archive. */
 const LOOKUP_MS = 0.15;
 /** How many already relayed certificates are remembered. */
-export const LATE_PASSED_MAX = 1_024;
+const LATE_PASSED_MAX = 1_024;
 /** How long to wait for members to send a view's certificates. */
 const INQUIRY_MS = 5_000;
 

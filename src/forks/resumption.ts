@@ -21,7 +21,7 @@ export const RESUME_REPEAT_MS = 5_000;
 /** The maximum number of resumes kept per signer. The ones that L1 prefers take priority. */
 export const RESUMES_PER_SIGNER_MAX = 4;
 /** The limit across all signers. */
-export const RESUMES_HELD_MAX = 2_048;
+const RESUMES_HELD_MAX = 2_048;
 
 export interface ResumptionPorts {
   readonly clock: Clock;
@@ -35,7 +35,7 @@ export interface ResumptionPorts {
   readonly mesh: Mesh;
   /** The current epoch of this node. */
   readonly epoch: () => Epoch;
-  /** Called when the result of `bars` may have changed. */
+  /** Called when the result of `forbidsVoting` may have changed. */
   readonly changed: () => void;
   readonly save: (evidence: Evidence.Evidence, offence: Evidence.Offence) => void;
   /** Called when the disk or the signer fails. */
@@ -51,7 +51,7 @@ interface Held {
  * RESUME-3, RESUME-4: collects a newer committee's signed decision to resume the chain. Each operator decides for their
  * own node. The nodes exchange signatures and aggregate them into a certificate, which the relayer submits to L1.
  */
-export class Resumption {
+export class ResumeCollector {
   readonly #ports: ResumptionPorts;
   readonly #held = new Map<string, Held>();
   readonly #certificates = new Map<string, CertifiedResume>();
@@ -83,7 +83,7 @@ export class Resumption {
    * RESUME-2: returns whether this node must not vote in an epoch, because it has signed a resume of a later one, or is
    * about to.
    */
-  bars(epoch: Epoch): boolean {
+  forbidsVoting(epoch: Epoch): boolean {
     const isSigned = this.#ports.signers().some((signer) => (signer.resumed()?.epoch ?? 0n) > epoch);
     return isSigned || (this.#pledged ?? 0n) > epoch;
   }

@@ -53,7 +53,7 @@ export class AddressBookError extends Error {
 }
 
 /** The maximum length of an address book, in characters. */
-export const ADDRESS_BOOK_LENGTH_MAX = 16_384;
+const ADDRESS_BOOK_LENGTH_MAX = 16_384;
 
 export function parseAddressBook(text: string, origin: string): AddressBook {
   return parse(schema, text, origin);

@@ -49,7 +49,7 @@ export async function checkContracts(
 }
 
 /** An address book names contracts that do not belong to a Crema network. Nothing was signed for them. */
-export class ForeignContractsError extends Error {
+class ForeignContractsError extends Error {
   override readonly name = "ForeignContractsError";
   readonly problems: readonly string[];
 

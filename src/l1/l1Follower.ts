@@ -17,7 +17,7 @@ import {
 } from "./stakeTableFold.ts";
 
 /** The maximum number of older block hashes that can be cached, or waiting to be fetched. */
-export const WANTED_MAX = 256;
+const WANTED_MAX = 256;
 
 export interface L1FollowerOptions extends FinalizedStateOptions {
   readonly decodeNetwork: NetworkDecoder;

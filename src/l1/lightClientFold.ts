@@ -9,7 +9,7 @@ import type { AppliedResume } from "./l1View.ts";
 export const LIGHT_CLIENT_EVENTS = ["CommitteeTookOver", "LightClientFroze", "ResumeApplied"] as const;
 
 /** How many applied resumes are kept. Each takes days, so the limit is unlikely to be reached. */
-export const RESUMES_MAX = 256;
+const RESUMES_MAX = 256;
 
 /** The state derived from the light client's rare events. Checkpoints are too frequent to read in full. */
 export interface LightClientFold {

@@ -18,7 +18,7 @@ export interface CachedLogs extends ReadBlock {
 }
 
 /** The maximum cache size, enough for years of events. Beyond it, events are read from L1 again. */
-export const CACHE_BYTES_MAX = 64 * 1024 * 1024;
+const CACHE_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Undefined if the file is missing, damaged, or belongs to other contracts. */
 export async function loadLogs(file: string, contracts: string): Promise<CachedLogs | undefined> {

@@ -2,7 +2,7 @@ import { readBoundedText } from "../runtime/boundedBody.ts";
 import { requestTo, withoutSecrets } from "../runtime/httpAddress.ts";
 import { faultOf, isEndpointFault, type RpcFault } from "./rpcErrors.ts";
 
-export const RESPONSE_BYTES_MAX = 32 * 1024 * 1024;
+const RESPONSE_BYTES_MAX = 32 * 1024 * 1024;
 
 /** An endpoint's result, or an error caused by the request itself. */
 export interface RpcAnswer {

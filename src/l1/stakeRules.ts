@@ -2,7 +2,11 @@ import type { Terms, Ticket, Validator } from "./staking.ts";
 
 /** Pure staking calculations that mirror `StakeTable`. */
 
-const WAD = 10n ** 18n;
+/** One token, and 100% in the contracts' fractions. */
+export const WAD = 10n ** 18n;
+export const BASIS_POINTS = 10_000n;
+/** Slippage tolerance as a divisor: the share price may rise by 0.1% before a delegation is mined. */
+export const SLIPPAGE = 1_000n;
 
 /** Whether a validator accepts delegations. */
 export const isOpen = ({ exitedAtMs, slashedAtMs }: Pick<Validator, "exitedAtMs" | "slashedAtMs">): boolean =>

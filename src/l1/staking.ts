@@ -6,7 +6,7 @@ import type { DevelopmentToken, StakeTable } from "./contracts.ts";
 import { isRangeTooLarge } from "./l1Logs.ts";
 import { normalizeName, readProfile } from "./profile.ts";
 import { mapInBatches, inRanges, RangeSize } from "./ranges.ts";
-import { isOpen, yieldsOf, type Yields } from "./stakeRules.ts";
+import { BASIS_POINTS, isOpen, yieldsOf, type Yields } from "./stakeRules.ts";
 
 /**
  * Reads stake from Ethereum, for the page and for the commands. Times are in milliseconds, amounts in the token's smallest unit.
@@ -18,7 +18,6 @@ const VALIDATORS_MAX = 1_000;
 const LISTED_MAX = 100;
 /** Shares that nobody owns, see `StakeTable`. */
 const VIRTUAL_SHARES = 1_000n;
-const BASIS_POINTS = 10_000n;
 /** Blocks between the two readings of the highest penalty. L1 nodes keep the state of at least this many. */
 const RAMP_BLOCKS = 100;
 const YIELDS_MS = 10 * 60_000;

@@ -4,6 +4,7 @@ import { z } from "zod";
 import { fromHex, type Hex } from "../codec/hex.ts";
 import { keccakHash, type Hash } from "../crypto/hash.ts";
 import { L1DataError } from "./l1Errors.ts";
+import { quantity } from "./quantity.ts";
 
 /** Proofs of L1 storage for other chains, which know the hashes of L1 blocks. */
 
@@ -22,10 +23,7 @@ export interface ProvenStorage {
 const isHex = (value: string): value is Hex => /^0x([0-9a-fA-F]{2})*$/.test(value);
 const bytes = z.string().refine(isHex);
 /** In RLP, a number has no leading zeros, and 0 has no bytes. */
-const quantity = z
-  .string()
-  .regex(/^0x[0-9a-fA-F]{1,64}$/)
-  .transform((text) => shortest(BigInt(text)));
+const integer = quantity.transform(shortest);
 
 function shortest(value: bigint): Hex {
   const digits = value === 0n ? "" : value.toString(16);
@@ -35,16 +33,16 @@ function shortest(value: bigint): Hex {
 /** All header fields, in RLP order. The optional ones were added by hard forks. */
 const HEADER = {
   ...{ parentHash: bytes, sha3Uncles: bytes, miner: bytes, stateRoot: bytes, transactionsRoot: bytes },
-  ...{ receiptsRoot: bytes, logsBloom: bytes, difficulty: quantity, number: quantity, gasLimit: quantity },
-  ...{ gasUsed: quantity, timestamp: quantity, extraData: bytes, mixHash: bytes, nonce: bytes },
-  ...{ baseFeePerGas: quantity.optional(), withdrawalsRoot: bytes.optional(), blobGasUsed: quantity.optional() },
-  ...{ excessBlobGas: quantity.optional(), parentBeaconBlockRoot: bytes.optional(), requestsHash: bytes.optional() },
+  ...{ receiptsRoot: bytes, logsBloom: bytes, difficulty: integer, number: integer, gasLimit: integer },
+  ...{ gasUsed: integer, timestamp: integer, extraData: bytes, mixHash: bytes, nonce: bytes },
+  ...{ baseFeePerGas: integer.optional(), withdrawalsRoot: bytes.optional(), blobGasUsed: integer.optional() },
+  ...{ excessBlobGas: integer.optional(), parentBeaconBlockRoot: bytes.optional(), requestsHash: bytes.optional() },
   blockAccessListHash: bytes.optional(),
 };
 const headerSchema = z.object(HEADER);
 const proofSchema = z.object({
   accountProof: z.array(bytes),
-  storageProof: z.array(z.object({ value: quantity, proof: z.array(bytes) })),
+  storageProof: z.array(z.object({ value: integer, proof: z.array(bytes) })),
 });
 
 /**

@@ -9,7 +9,7 @@ export interface Standing {
 }
 
 /** A freeze on another chain expires after this long unless the client on L1 is also frozen. */
-export const UNSHARED_FREEZE_SECONDS = 86_400n;
+const UNSHARED_FREEZE_SECONDS = 86_400n;
 
 /**
  * REMOTE-3: decides, like `RemoteLightClient`, whether a client on another chain adopts the state that L1's client had at some

@@ -22,7 +22,7 @@ export interface HashLog {
 export const APPEND_LEAVES_MAX = 65_536;
 
 /** Up to this size, JavaScript numbers represent all positions exactly. */
-export const TREE_SIZE_MAX = 2 ** 48;
+const TREE_SIZE_MAX = 2 ** 48;
 
 /** HLOG-1: the log holds exactly 2n - popcount(n) hashes for n leaves. */
 export function logLength(size: number): number {

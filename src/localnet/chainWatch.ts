@@ -16,7 +16,7 @@ export interface ChainWatch {
 }
 
 /** The number of recent samples kept for percentiles. */
-export const SAMPLES_MAX = 10_000;
+const SAMPLES_MAX = 10_000;
 const RETRY_MS = 200;
 
 /** Watches the blocks above `height`. */

@@ -244,7 +244,7 @@ function startReaper(): Reaper {
 }
 
 /** Returns the last lines of a process's log, for exit messages. */
-export function logTail(spec: ProcessSpec): string {
+function logTail(spec: ProcessSpec): string {
   try {
     return readFileSync(spec.logFile, "utf8").trimEnd().split("\n").slice(-LOG_TAIL_LINES).join("\n");
   } catch {

@@ -15,7 +15,7 @@ import { createReport, type Report } from "./report.ts";
 import { runSwaps } from "./swaps/demo.ts";
 import { MARKET_EPOCH_BLOCKS, openMarket, type Market } from "./swaps/market.ts";
 import { createScene, addValidator, killAndRestart, NAMESPACES, summarize, until, type Scene } from "./scenario.ts";
-import { describeFirstSteps, payRewards, welcomeVisitors } from "./visitors.ts";
+import { describeFirstSteps, payRewards, prepareStakingDemo } from "./visitors.ts";
 
 /** The run was interrupted by a signal. */
 class Interrupted extends Error {
@@ -208,7 +208,7 @@ async function runInteractively(scene: Scene, market: Market | undefined): Promi
   if (geth === undefined) {
     progress.note(describeFirstSteps(network));
     await attempt(async () => {
-      if (!network.isResumed || unbondingSeconds !== undefined) await welcomeVisitors(network, unbondingSeconds);
+      if (!network.isResumed || unbondingSeconds !== undefined) await prepareStakingDemo(network, unbondingSeconds);
       const seconds = await stakeTableAt(network.book.stakeTable, network.l1.provider).UNBONDING();
       progress.note(`Unstaking takes ${String(seconds)} seconds here, and validators get rewards every few seconds.`);
     });

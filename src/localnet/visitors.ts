@@ -25,7 +25,7 @@ const accountAt = (index: number): HDNodeWallet =>
   HDNodeWallet.fromPhrase(MNEMONIC, undefined, `m/44'/60'/0'/0/${String(index)}`);
 
 /** The account that the web page offers as its development wallet. */
-export const VISITOR = accountAt(1);
+const VISITOR = accountAt(1);
 
 /** Returns the getting-started text: funded accounts and commands to copy. */
 export function describeFirstSteps({ layout, l1Url, validators }: LocalNetwork): string {
@@ -53,7 +53,7 @@ To try in another terminal, in this directory:
 }
 
 /** Prepares the staking demo by funding the development wallet and shortening the unbonding period. */
-export async function welcomeVisitors({ book, l1 }: Network, unbondingSeconds = UNBONDING_SECONDS): Promise<void> {
+export async function prepareStakingDemo({ book, l1 }: Network, unbondingSeconds = UNBONDING_SECONDS): Promise<void> {
   const { provider } = l1;
   await mined(developmentTokenAt(book.token, await provider.getSigner(0)).mint(VISITOR.address, VISITOR_TOKENS));
   const table = stakeTableAt(book.stakeTable, provider);

@@ -4,7 +4,7 @@ import fastify, { type FastifyInstance } from "fastify";
 import { toHex, fromHex } from "../codec/hex.ts";
 import { ConfigError } from "../config/configTable.ts";
 import { createNativeBls } from "../crypto/blsNative.ts";
-import { createRpc, isRpcError } from "../opstack/rpc.ts";
+import { createRpc, untilAnswered } from "../opstack/rpc.ts";
 import { leasesOf } from "../opstack/secrets.ts";
 import { addStatusRoutes } from "../opstack/statusRoutes.ts";
 import * as HandoverIndex from "../protocol/HandoverIndex.ts";
@@ -12,7 +12,6 @@ import { sleep, systemClock } from "../runtime/clock.ts";
 import type { Logger } from "../runtime/logger.ts";
 import { systemRandom } from "../runtime/random.ts";
 import { aborted, isAborted } from "../runtime/timeLimit.ts";
-import { isTransient } from "../sdk/errors.ts";
 import { clientFromNetworkFile, readNetworkFile } from "../sdk/networkFile.ts";
 import { openDiskStore } from "../storage/diskStore.ts";
 import { StoreLockedError } from "../storage/store.ts";
@@ -26,7 +25,6 @@ import { createServer } from "./server.ts";
 
 /** How often each chain is polled for a new block. */
 const POLL_MS = 100;
-const RETRY_MS = 1_000;
 
 /** Runs a market maker until the signal aborts. Open swaps remain on disk. */
 export async function runMarketMaker(
@@ -113,20 +111,6 @@ async function poll(maker: MarketMaker, chain: EscrowChain, logger: Logger, sign
     }
     await sleep(systemClock, POLL_MS, signal);
   }
-}
-
-/** Retries while a node is unavailable. Returns undefined if the signal aborts first. */
-async function untilAnswered<T>(logger: Logger, signal: AbortSignal, ask: () => Promise<T>): Promise<T | undefined> {
-  while (!isAborted(signal)) {
-    try {
-      return await ask();
-    } catch (error) {
-      if (!isRpcError(error) && !isTransient(error)) throw error;
-      logger.warn("a node is not available yet; retrying", { error });
-      await sleep(systemClock, RETRY_MS, signal);
-    }
-  }
-  return undefined;
 }
 
 function observerOf({ offered, refused, ended, failures }: Metrics): Observer {

@@ -3,6 +3,7 @@ import { formatUnits } from "ethers";
 import fastify, { type FastifyInstance, type FastifyReply } from "fastify";
 
 import { limitConnections } from "../gateway/http/connections.ts";
+import { allowCrossOrigin } from "../gateway/http/crossOrigin.ts";
 import { PROBLEM_MEDIA_TYPE, retryAfterSeconds } from "../gateway/http/problem.ts";
 import type { Logger } from "../runtime/logger.ts";
 import type { Swap } from "../sdk/swapContract.ts";
@@ -22,7 +23,6 @@ const CONNECTIONS = { connectionsMax: 1_024, connectionsPerAddressMax: 256 };
 /** Requests per IP address and second. Each one costs a signature check. */
 const REQUESTS_MAX = 100;
 const ADDRESSES_MAX = 10_000;
-const CROSS_ORIGIN_CACHE_SECONDS = 600;
 
 const STATUS: Readonly<Record<RefusalCode, number>> = {
   "malformed-request": 400,
@@ -47,17 +47,7 @@ export async function createServer({ offer, pairs, priceOf, logger }: ServerPort
   });
   limitConnections(app.server, { ...CONNECTIONS, proxies: ["loopback"] });
   await app.register(rateLimit, { max: REQUESTS_MAX, timeWindow: 1_000, cache: ADDRESSES_MAX });
-  app.addHook("onRequest", async (_request, reply) => {
-    void reply.header("access-control-allow-origin", "*");
-  });
-  app.options("*", async (_request, reply) =>
-    reply
-      .code(204)
-      .header("access-control-allow-methods", "GET, POST")
-      .header("access-control-allow-headers", "content-type")
-      .header("access-control-max-age", CROSS_ORIGIN_CACHE_SECONDS)
-      .send(),
-  );
+  allowCrossOrigin(app);
 
   /** Prices are indicative and exclude the spread. */
   app.get("/pairs", () => ({

@@ -16,7 +16,7 @@ import { membersOf, type Members } from "../engine/members.ts";
 import { Forwarding } from "../engine/outbox/forwarding.ts";
 import { VoteLog, type Journal } from "../engine/voteLog.ts";
 import { LateEvidence, type Fork } from "../forks/lateEvidence.ts";
-import { Resumption } from "../forks/resumption.ts";
+import { ResumeCollector } from "../forks/resumption.ts";
 import type { L1View } from "../l1/l1View.ts";
 import type { NodeQueries, NodeStatus, ResumeRefusal, ResumeRequest, SubmitOutcome } from "../api/nodeQueries.ts";
 import { LeaseBook } from "../mempool/leases.ts";
@@ -282,7 +282,7 @@ export class Core {
       },
       after: (ms) => timeLimit(clock, ms, this.#stopped.signal).signal,
     });
-    const resumption = new Resumption({
+    const resumption = new ResumeCollector({
       ...{ clock, logger, config, domain, l1, bls, chain, mesh, save },
       signers: () => this.#signers,
       epoch: () => beginningOf(chain).epoch,
@@ -528,7 +528,7 @@ export class Core {
     const { chain, resumption } = this.#expectOpened();
     const isDue = dueResume(chain, this.#ports.l1) !== undefined;
     if (this.#ports.keys?.isStandby() === true) return false;
-    return this.#lightClient === "live" && !resumption.bars(epoch) && !isDue && !this.#isForked;
+    return this.#lightClient === "live" && !resumption.forbidsVoting(epoch) && !isDue && !this.#isForked;
   }
 
   #readLightClient(): void {
@@ -925,7 +925,7 @@ interface Opened {
   readonly voteLog: VoteLog;
   readonly payloads: Payloads;
   readonly late: LateEvidence;
-  readonly resumption: Resumption;
+  readonly resumption: ResumeCollector;
   readonly sync: SyncPorts;
   readonly served: Served;
 }

@@ -3,26 +3,24 @@ import * as z from "zod";
 import { fromHex } from "../codec/hex.ts";
 import { encodeRlp, rlpInteger, type RlpValue } from "../codec/rlp.ts";
 import { hashBytes, keccak256, keccakHash, type Hash } from "../crypto/hash.ts";
+import { quantity } from "../l1/quantity.ts";
 import type { Payload } from "./payload.ts";
 
 const hex = z.string().regex(/^0x(?:[0-9a-fA-F]{2})*$/);
 const bytes = hex.transform((text) => fromHex(text.toLowerCase()));
 const hash = hex.length(66).transform((text) => fromHex(text.toLowerCase()));
-const quantity = z
-  .string()
-  .regex(/^0x[0-9a-fA-F]{1,64}$/)
-  .transform((text) => rlpInteger(BigInt(text)));
+const integer = quantity.transform(rlpInteger);
 
 /** The header fields that `payload.ts` does not parse. The optional ones were added by forks. */
 const headerFields = z.looseObject({
   stateRoot: hash,
   receiptsRoot: hash,
   logsBloom: bytes,
-  gasUsed: quantity,
-  baseFeePerGas: quantity,
+  gasUsed: integer,
+  baseFeePerGas: integer,
   withdrawals: z.array(z.unknown()).max(0).optional(),
-  blobGasUsed: quantity.optional(),
-  excessBlobGas: quantity.optional(),
+  blobGasUsed: integer.optional(),
+  excessBlobGas: integer.optional(),
   withdrawalsRoot: hash.optional(),
 });
 

@@ -1,13 +1,17 @@
 import * as z from "zod";
 
 import { readBoundedText } from "../runtime/boundedBody.ts";
-import { systemClock, type Clock } from "../runtime/clock.ts";
+import { sleep, systemClock, type Clock } from "../runtime/clock.ts";
 import { displayUrl, requestTo, withoutSecrets } from "../runtime/httpAddress.ts";
+import type { Logger } from "../runtime/logger.ts";
+import { isAborted } from "../runtime/timeLimit.ts";
+import { isTransient } from "../sdk/errors.ts";
 import { engineToken } from "./engineToken.ts";
 
 /** Maximum response size. A block with 60 million gas of calldata takes about half of this. */
 export const ANSWER_BYTES_MAX = 32 * 1024 * 1024;
 const TIMEOUT_MS = 5_000;
+const RETRY_MS = 1_000;
 /** A node's message is truncated to this length in errors. */
 const REASON_LENGTH_MAX = 300;
 
@@ -76,6 +80,25 @@ export class RpcResultError extends Error {
   constructor(method: string, reason: string) {
     super(`the result of ${method} is malformed: ${reason}`);
   }
+}
+
+/** Retries at startup while a node is unavailable. Returns undefined if the signal aborts first. */
+export async function untilAnswered<T>(
+  logger: Logger,
+  signal: AbortSignal,
+  ask: () => Promise<T>,
+): Promise<T | undefined> {
+  while (!isAborted(signal)) {
+    try {
+      return await ask();
+    } catch (error) {
+      if (isAborted(signal)) break;
+      if (!isRpcError(error) && !isTransient(error)) throw error;
+      logger.warn("a node is not responding yet; retrying", { error });
+      await sleep(systemClock, RETRY_MS, signal);
+    }
+  }
+  return undefined;
 }
 
 /** Calls a method and parses the result. Throws one of the three errors above. */

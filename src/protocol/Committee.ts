@@ -42,7 +42,7 @@ export interface ListedMember {
   readonly keyHash: Hash;
 }
 
-const MEMBER_BYTES = 38;
+export const MEMBER_BYTES = 38;
 const WORD_BYTES = 32;
 const COMMITMENT_BITS = 208n;
 

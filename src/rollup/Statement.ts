@@ -4,6 +4,7 @@ import { Writer } from "../codec/writer.ts";
 import { hashBytes, hashFromBytes, type Hash } from "../crypto/hash.ts";
 import { recoverAddress } from "../crypto/secp256k1.ts";
 import { hashStruct, signingDigest, type StructType } from "../crypto/typedData.ts";
+import { separator } from "../protocol/Domain.ts";
 
 /** The sequencer's signed statement that a block belongs to its rollup: 109 bytes in the rollup's namespace. */
 export interface Statement {
@@ -27,16 +28,6 @@ export const STRUCT: StructType<"number" | "hash"> = {
   ],
 };
 
-const DOMAIN: StructType<"name" | "version" | "chainId" | "verifyingContract"> = {
-  name: "EIP712Domain",
-  members: [
-    { name: "name", type: "string" },
-    { name: "version", type: "string" },
-    { name: "chainId", type: "uint256" },
-    { name: "verifyingContract", type: "address" },
-  ],
-};
-
 /**
  * The EIP-712 domain separator of a rollup's statements.
  *
@@ -44,7 +35,7 @@ const DOMAIN: StructType<"name" | "version" | "chainId" | "verifyingContract"> =
  * @param bond Address of the rollup's `SequencerBond`. A rollup without one can use any L1 address that no other rollup uses.
  */
 export function domainOf(chainId: bigint, bond: Hex): Hash {
-  return hashStruct(DOMAIN, { name: "Crema", version: "1", chainId, verifyingContract: bond });
+  return separator({ chainId, stakeTable: bond, salt: undefined });
 }
 
 /** The 32-byte digest that the sequencer signs. */

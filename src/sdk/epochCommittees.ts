@@ -6,7 +6,7 @@ import { VerificationError } from "./errors.ts";
 import { InFlight } from "./inFlight.ts";
 
 /** Maximum number of cached epochs, which covers about three days. */
-export const CACHED_EPOCHS_MAX = 1_024;
+const CACHED_EPOCHS_MAX = 1_024;
 
 /** Fetches the handovers after an epoch, in order, trying each endpoint until `check` accepts the response. */
 export type AskHandovers = (

@@ -1,3 +1,4 @@
+import type { Problem } from "../api/views.ts";
 import type { Hash } from "../crypto/hash.ts";
 import type { ConfirmationFault } from "../lightclient/confirmation.ts";
 import type { CommitteeId, Epoch, Height } from "../protocol/scalars.ts";
@@ -22,12 +23,6 @@ export class EndpointsError extends SdkError {
     super(`no endpoint answered: ${reasons}`);
     this.failures = failures;
   }
-}
-
-export interface Problem {
-  readonly status: number;
-  readonly code: string;
-  readonly detail: string;
 }
 
 /** An endpoint rejected the request; `code` is one of the API's problem codes (see `/openapi.json`). */

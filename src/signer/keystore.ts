@@ -22,7 +22,7 @@ const IV_BYTES = 16;
 const SCRYPT = { n: 262_144, r: 8, p: 1 };
 const PBKDF2 = { c: 262_144 };
 /** Key files that would take more memory or time than this to decrypt are rejected. */
-export const SCRYPT_MEMORY_BYTES_MAX = 512 * 1024 * 1024;
+const SCRYPT_MEMORY_BYTES_MAX = 512 * 1024 * 1024;
 export const SCRYPT_PARALLEL_MAX = 16;
 export const PBKDF2_ROUNDS_MAX = 10_000_000;
 export const KEYSTORE_BYTES_MAX = 16 * 1024;

@@ -6,7 +6,7 @@ import type { View } from "../../src/cli/browserWallet/messages.ts";
 import { servePage, type PageServer } from "../../src/cli/browserWallet/server.ts";
 import { WalletSession } from "../../src/cli/browserWallet/session.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
-import { manualClock, type ManualClock } from "../engine/support/manualClock.ts";
+import { manualClock, type ManualClock } from "../support/manualClock.ts";
 
 const MINUTE_MS = 60_000;
 const HTML = Buffer.from("<!doctype html>");

@@ -261,7 +261,7 @@ export function deliver(cluster: Cluster, message: Message): void {
 }
 
 /** The next timer of any node that is up. */
-export function nextTimer(cluster: Cluster): { readonly node: Node; readonly pending: PendingTimer } | undefined {
+function nextTimer(cluster: Cluster): { readonly node: Node; readonly pending: PendingTimer } | undefined {
   let found: { node: Node; pending: PendingTimer } | undefined;
   for (const node of cluster.nodes) {
     for (const pending of node.timers) {
@@ -414,7 +414,7 @@ function ancestorsFrom(node: Node, state: State, block: Hash, above: Height): He
 
 const stores = new WeakMap<Node, Header.Header[]>();
 
-export function storedHeaders(node: Node): Header.Header[] {
+function storedHeaders(node: Node): Header.Header[] {
   const known = stores.get(node) ?? [];
   stores.set(node, known);
   return known;

@@ -6,7 +6,7 @@ import type { Outages } from "../../types/ethers-contracts/index.js";
 import { advance, blockOn, forkAt, worldWithCommittee, GENESIS, remember } from "./support/branch.ts";
 import { hashHeader, makeHeader, type TestHeader } from "./support/header.ts";
 import { rootOf } from "./support/merkle.ts";
-import { checkpointOf, currentBlock, DAY, type TestCommittee, type World } from "./support/world.ts";
+import { checkpointOf, currentBlock, DAY, revertsIn, type TestCommittee, type World } from "./support/world.ts";
 
 const BLOCKS = 7200n;
 
@@ -34,10 +34,7 @@ describe("Outages", () => {
     return header;
   }
   const record = (header: TestHeader) => outages.record(checkpointOf(header), header);
-  const refused = (call: Promise<unknown>, error: string, ...args: unknown[]) => {
-    const expected = expect(call).to.be.revertedWithCustomError(outages, error);
-    return args.length === 0 ? expected : expected.withArgs(...args);
-  };
+  const refused = revertsIn(() => outages);
 
   it("OUTAGE-1: records an outage once the latest checkpoint is a day old; later calls only move its L1 block", async () => {
     const { helpers, lightClient } = world;

@@ -42,7 +42,7 @@ import {
   DAY,
   finalize,
   LATEST,
-  type TestCommittee,
+  revertsIn, type TestCommittee,
   type World,
   STAKE_SETTINGS,
 } from "./support/world.ts";
@@ -79,10 +79,7 @@ describe("RemoteLightClient", () => {
     remote = { ...remote, world: { ...remote.world, places: new Map(savedPlaces) } };
   });
 
-  const refused = (call: Promise<unknown>, error: string, ...args: unknown[]) => {
-    const expected = expect(call).to.be.revertedWithCustomError(remote.client, error);
-    return args.length === 0 ? expected : expected.withArgs(...args);
-  };
+  const refused = revertsIn(() => remote.client);
   const block = (parent: Branch, fields: Partial<TestHeader> & { height: bigint }) => blockOn(world, parent, fields);
   const now = async () => BigInt(await world.helpers.time.latest());
   /** A view of the newest L1 block, noted on the other chain. */

@@ -28,7 +28,7 @@ import {
   headerNow,
   LATEST,
   possession,
-  type TestCommittee,
+  revertsIn, type TestCommittee,
   type World,
 } from "./support/world.ts";
 
@@ -52,10 +52,7 @@ describe("attacks on the light client", () => {
     world = await restore();
   });
 
-  const refused = (call: Promise<unknown>, error: string, ...args: unknown[]) => {
-    const expected = expect(call).to.be.revertedWithCustomError(world.lightClient, error);
-    return args.length === 0 ? expected : expected.withArgs(...args);
-  };
+  const refused = revertsIn(() => world.lightClient);
   /** Proves a block against the checkpoint `tip`, wherever the light client stores it. */
   const prove = async (block: TestBlock, tip: TestBlock) => {
     const isTip = hashHeader(block.header) === hashHeader(tip.header);

@@ -4,7 +4,7 @@ import { ChainStore } from "../../src/chain/chainStore.ts";
 import {
   RESUME_REPEAT_MS,
   RESUMES_PER_SIGNER_MAX,
-  Resumption,
+  ResumeCollector,
   type ResumptionPorts,
 } from "../../src/forks/resumption.ts";
 import type { L1View } from "../../src/l1/l1View.ts";
@@ -18,7 +18,7 @@ import { silentLogger } from "../../src/runtime/logger.ts";
 import { createMemoryStore } from "../support/memoryStore.ts";
 import { committeeOf, fixedL1 } from "../engine/support/fixedL1.ts";
 import { committee, config, domain, epoch, members, peerOf, secrets } from "../engine/support/fourMembers.ts";
-import { manualClock } from "../engine/support/manualClock.ts";
+import { manualClock } from "../support/manualClock.ts";
 import { plainSigner } from "../engine/support/plainSigner.ts";
 import { scriptedMesh, type ScriptedMesh } from "../mesh/scriptedMesh.ts";
 import { fakeBls } from "../simulation/fakeBls.ts";
@@ -36,7 +36,7 @@ const haltedL1: L1View = {
 };
 
 interface World extends ScriptedMesh {
-  readonly resumption: Resumption;
+  readonly resumption: ResumeCollector;
   readonly clock: ReturnType<typeof manualClock>;
   readonly offences: Evidence.Offence[];
   readonly evidence: Evidence.Evidence[];
@@ -46,7 +46,7 @@ interface World extends ScriptedMesh {
   readonly say: (seat: number, ...votes: Resume.SignedResume[]) => Promise<void>;
 }
 
-const running: Resumption[] = [];
+const running: ResumeCollector[] = [];
 afterEach(() => {
   for (const resumption of running.splice(0)) resumption.close();
 });
@@ -62,7 +62,7 @@ async function world(l1: Partial<L1View> = {}, changes: Partial<ResumptionPorts>
   });
   const secret = expectPresent(secrets[3], "a member");
   const signer = plainSigner(fakeBls, secret, domain, (message) => observed.push(message));
-  const resumption = new Resumption({
+  const resumption = new ResumeCollector({
     ...{ clock, config, domain, logger: silentLogger, bls: fakeBls, mesh: made.mesh, l1: { ...haltedL1, ...l1 } },
     signers: () => [signer],
     chain: await ChainStore.open(createMemoryStore(), await memoryPayloads(), Genesis.header(config)),
@@ -220,13 +220,13 @@ describe("an operator's decision to resume", () => {
     };
     const made = await world(
       {},
-      { signers: () => [refusing], changed: () => barred.push(made.resumption.bars(epoch)) },
+      { signers: () => [refusing], changed: () => barred.push(made.resumption.forbidsVoting(epoch)) },
     );
     expect(await made.resumption.sign(signedBy(3).resume)).toMatchObject({ code: "signer-refused" });
     expect(barred).toEqual([true, false]);
     const signed = { ...plainSigner(fakeBls, secret, domain), resumed: () => signedBy(3).resume };
     const { resumption } = await world({}, { signers: () => [signed] });
-    expect([2n, 3n].map((at) => resumption.bars(Epoch(at)))).toEqual([true, false]);
+    expect([2n, 3n].map((at) => resumption.forbidsVoting(Epoch(at)))).toEqual([true, false]);
   });
 
   it("RESUME-2: is rebroadcast from the signer's record after a restart", async () => {

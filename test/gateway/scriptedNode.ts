@@ -18,7 +18,7 @@ import { SimulatedDisk } from "../storage/simulatedFileSystem.ts";
 import { memoryPayloads } from "../support/memoryPayloads.ts";
 
 /** A fake node for testing a gateway. It stores each payload in a separate real file. */
-export class ScriptedNode implements GatewayHost {
+class ScriptedNode implements GatewayHost {
   readonly disk: SimulatedDisk;
   readonly payloads: PayloadFiles;
   /** Payloads that were fetched again. */

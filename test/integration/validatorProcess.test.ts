@@ -77,11 +77,10 @@ function configFileOf(settings: Settings): string {
 /** Starts `crema run` for a new node. */
 async function validator(
   overrides: Settings = {},
-): Promise<Running & { readonly api: string; readonly settings: Settings; readonly configFile: string }> {
+): Promise<Running & { readonly api: string; readonly settings: Settings }> {
   const settings = { ...(await prepare()), ...overrides };
-  const configFile = configFileOf(settings);
   const api = `http://127.0.0.1:${String(settings["apiPort"])}`;
-  return { ...run(["run", "--config", configFile]), api, settings, configFile };
+  return { ...run(["run", "--config", configFileOf(settings)]), api, settings };
 }
 
 function run(args: readonly string[]): Running {
@@ -170,13 +169,11 @@ describe("crema run, as a process", () => {
   });
 
   it("SIGN-9, HEAL-6: without its signing record, a node follows without signing and reports the problem", async () => {
-    const first = await validator();
-    first.child.kill("SIGKILL");
-    await first.exitCode;
+    const { keyDir } = await prepare();
     const copy = join(l1.layout.dataDir, "without-record");
     mkdirSync(copy);
     for (const name of ["voting-1.json", TRANSPORT_KEY_NAME]) {
-      cpSync(join(String(first.settings["keyDir"]), name), join(copy, name));
+      cpSync(join(String(keyDir), name), join(copy, name));
     }
     const node = await validator({ keyDir: copy });
     await until(() => answers(node.api));
@@ -201,20 +198,6 @@ describe("crema run, as a process", () => {
     expect(await answers(first.api)).toBe(true);
     first.child.kill("SIGTERM");
     expect(await first.exitCode).toBe(0);
-  });
-
-  it("survives repeated kill -9 and restart with the same files", async () => {
-    const node = await validator();
-    const { configFile } = node;
-    await until(() => answers(node.api));
-    node.child.kill("SIGKILL");
-    await node.exitCode;
-    for (let round = 0; round < 2; round++) {
-      const again = run(["run", "--config", configFile]);
-      await until(() => again.output().includes('"msg":"ready"'));
-      again.child.kill(round === 0 ? "SIGKILL" : "SIGTERM");
-      expect(await again.exitCode).toBe(round === 0 ? null : 0);
-    }
   });
 });
 

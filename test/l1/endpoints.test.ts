@@ -3,7 +3,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { Endpoints, ENDPOINTS_MAX, type EndpointsOptions } from "../../src/l1/endpoints.ts";
 import { isL1Unavailable, L1UnavailableError, L1WrongChainError } from "../../src/l1/l1Errors.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
-import { manualClock, type ManualClock } from "../relayer/support/manualClock.ts";
+import { manualClock, type ManualClock } from "../support/manualClock.ts";
 import { CHAIN_ID, FakeL1, type FakeEndpoint, type Reply } from "./fakeL1.ts";
 
 let l1: FakeL1;

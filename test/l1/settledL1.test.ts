@@ -5,7 +5,7 @@ import type { Anchor, L1View } from "../../src/l1/l1View.ts";
 import { settledL1, UNSETTLED_MAX } from "../../src/l1/settledL1.ts";
 import { fixedL1 } from "../engine/support/fixedL1.ts";
 import { members } from "../engine/support/fourMembers.ts";
-import { manualClock } from "../engine/support/manualClock.ts";
+import { manualClock } from "../support/manualClock.ts";
 
 const SETTLE_MS = 100;
 

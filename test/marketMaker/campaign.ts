@@ -15,7 +15,7 @@ import { addressOf, swapId, type Swap } from "../../src/sdk/swapContract.ts";
 import type { QuoteRequest } from "../../src/sdk/swapQuote.ts";
 import { createMemoryStore } from "../support/memoryStore.ts";
 import type { Operation, Store } from "../../src/storage/store.ts";
-import { manualClock } from "../engine/support/manualClock.ts";
+import { manualClock } from "../support/manualClock.ts";
 import { AMOUNT, EPOCH_LENGTH, MAKER, SETTINGS, signed, WEALTH } from "./market.ts";
 import { ESCROW, modelAccount, ModelChain, TOKEN } from "./modelChain.ts";
 import { ModelCrema } from "./modelCrema.ts";

@@ -13,7 +13,7 @@ import { silentLogger } from "../../src/runtime/logger.ts";
 import type { Status } from "../../src/sdk/endpoints.ts";
 import { addressOf, type Swap } from "../../src/sdk/swapContract.ts";
 import { quoteTypedData, type QuoteRequest, type SignedQuoteRequest } from "../../src/sdk/swapQuote.ts";
-import { manualClock } from "../engine/support/manualClock.ts";
+import { manualClock } from "../support/manualClock.ts";
 import { createMemoryStore } from "../support/memoryStore.ts";
 import { seededRandom } from "../support/seededRandom.ts";
 import { ESCROW, modelAccount, ModelChain, TOKEN } from "./modelChain.ts";

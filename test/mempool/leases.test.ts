@@ -5,7 +5,7 @@ import { EXPIRY_MS_MAX, LeaseBook, type Lease, type LeasedTransaction } from "..
 import { NamespaceId } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
 import { createLeaseUser, leaseWithKey, submitterOf } from "../../src/sdk/lease.ts";
-import { manualClock } from "../engine/support/manualClock.ts";
+import { manualClock } from "../support/manualClock.ts";
 
 const NOW = 1_700_000_000_000n;
 const RATE = 10_000;

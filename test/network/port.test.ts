@@ -4,7 +4,7 @@ import { afterEach, describe, expect, it } from "vitest";
 
 import { Port, PORT_CAPS, type PortCaps } from "../../src/network/port.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
-import { manualClock } from "../engine/support/manualClock.ts";
+import { manualClock } from "../support/manualClock.ts";
 
 const MEMBER = "127.0.0.1";
 const STRANGER = "127.0.0.2";

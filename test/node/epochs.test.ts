@@ -5,7 +5,7 @@ import { runEpochs, type Stages } from "../../src/node/epochs.ts";
 import { AssertionError } from "../../src/runtime/assert.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
 import { membersFrom } from "../engine/support/fourMembers.ts";
-import { manualClock } from "../engine/support/manualClock.ts";
+import { manualClock } from "../support/manualClock.ts";
 import { until } from "../sync/source.ts";
 
 /** The outcome of an epoch, or "no seat" if this node is not in its committee. */

@@ -7,7 +7,7 @@ import { CommitteeId, Epoch, Height, ValidatorId, View } from "../../src/protoco
 import type { NoSignature } from "../../src/signer/signer.ts";
 import { L1_SILENT_MS, SILENT_MS, STALE_MS, watchHealth, type HealthPorts } from "../../src/node/health.ts";
 import { silentLogger, type LogFields, type Logger } from "../../src/runtime/logger.ts";
-import { manualClock } from "../engine/support/manualClock.ts";
+import { manualClock } from "../support/manualClock.ts";
 
 const OWN = { publicKey: new Uint8Array(96).fill(1), transportKey: new Uint8Array(32).fill(1) };
 const START_MS = 1_000_000;

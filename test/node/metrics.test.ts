@@ -15,7 +15,7 @@ import * as Genesis from "../../src/protocol/Genesis.ts";
 import { CommitteeId, Epoch, Height, ValidatorId, View } from "../../src/protocol/scalars.ts";
 import type { Vote } from "../../src/protocol/Vote.ts";
 import { config } from "../engine/support/fourMembers.ts";
-import { manualClock } from "../engine/support/manualClock.ts";
+import { manualClock } from "../support/manualClock.ts";
 
 const EPOCH = Epoch(1n);
 

@@ -16,7 +16,7 @@ import { NamespaceId } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
 import { createLeaseUser, leaseWithKey, submitterOf } from "../../src/sdk/lease.ts";
 import { config, domain, peerOf } from "../engine/support/fourMembers.ts";
-import { manualClock } from "../engine/support/manualClock.ts";
+import { manualClock } from "../support/manualClock.ts";
 
 const namespace = NamespaceId(5n);
 const seed = new Uint8Array(32).fill(7);

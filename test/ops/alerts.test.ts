@@ -28,7 +28,7 @@ import { createMetrics as createSignerMetrics, type Metrics as SignerMetrics } f
 import * as Genesis from "../../src/protocol/Genesis.ts";
 import { CommitteeId, Epoch, Height, ValidatorId, View } from "../../src/protocol/scalars.ts";
 import { config } from "../engine/support/fourMembers.ts";
-import { manualClock, type ManualClock } from "../relayer/support/manualClock.ts";
+import { manualClock, type ManualClock } from "../support/manualClock.ts";
 
 const RULES = fileURLToPath(new URL("../../ops/prometheus/alerts.yaml", import.meta.url));
 const MINUTE_MS = 60_000;

@@ -20,7 +20,7 @@ import { bringUp, type LocalNetwork } from "../../src/localnet/network.ts";
 import { createProcesses } from "../../src/localnet/processes.ts";
 import { createRollup } from "../../src/localnet/rollup.ts";
 import { ROOT } from "../../src/localnet/tools.ts";
-import { payRewards, welcomeVisitors } from "../../src/localnet/visitors.ts";
+import { payRewards, prepareStakingDemo } from "../../src/localnet/visitors.ts";
 import { contractInterface, developmentTokenAt, stakeTableAt } from "../../src/l1/contracts.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import { Height, NamespaceId } from "../../src/protocol/scalars.ts";
@@ -88,7 +88,7 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
       ...{ options: OPTIONS, layout: createLayout(undefined), epochLength: EPOCH_BLOCKS, processes, signal },
       ...{ progress: silent, leasedNamespaces: [ROLLUP] },
     });
-    await welcomeVisitors(network, UNBONDING_SECONDS);
+    await prepareStakingDemo(network, UNBONDING_SECONDS);
     const client = await network.client(0);
     const onContent = (): void => undefined;
     const rollup = createRollup({ name: "rollup", namespace: ROLLUP, users: 2, restMs: 500, client, onContent });

@@ -8,7 +8,7 @@ import { ZERO_HASH } from "../../src/crypto/hash.ts";
 import { CommitteeId, Epoch, Height } from "../../src/protocol/scalars.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import { TestChain } from "./support/chain.ts";
-import { manualClock } from "./support/manualClock.ts";
+import { manualClock } from "../support/manualClock.ts";
 
 const FEES = { maxFeePerGas: 0n, maxPriorityFeePerGas: 0n };
 

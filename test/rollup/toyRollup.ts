@@ -78,7 +78,7 @@ export function statement(
   return Statement.encode({ number, blockHash, signature, counter });
 }
 
-export const toyChain = (start: Height): WithSequencer.Chain => ({
+const toyChain = (start: Height): WithSequencer.Chain => ({
   isSigned: Statement.signedBy(SEQUENCER.address.toUpperCase().replace("0X", "0x"), DOMAIN),
   start,
   claimedHash: (data) => (data.length < SUMMARY_BYTES ? undefined : keccakHash(data)),

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 
 import { Height } from "../../src/protocol/scalars.ts";
 import { createBlockWaiters, type StreamSocket } from "../../src/sdk/blockWaiter.ts";
-import { manualClock } from "../engine/support/manualClock.ts";
+import { manualClock } from "../support/manualClock.ts";
 
 const POLL_MS = 1_000;
 

@@ -22,7 +22,7 @@ import {
 } from "../../src/signer/validatorKeys.ts";
 import { FileSystemError, type FileSystem } from "../../src/storage/fileSystem.ts";
 import { nodeFileSystem } from "../../src/storage/nodeFileSystem.ts";
-import { manualClock } from "../engine/support/manualClock.ts";
+import { manualClock } from "../support/manualClock.ts";
 
 const bls = await createNativeBls();
 const genesis = keccakHash(Buffer.from("genesis"));

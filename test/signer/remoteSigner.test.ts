@@ -38,7 +38,7 @@ import {
 import { NODES_MAX, SignerService, UNREADY_MS } from "../../src/signer/signerService.ts";
 import { createValidatorKeys } from "../../src/signer/validatorKeys.ts";
 import { nodeFileSystem } from "../../src/storage/nodeFileSystem.ts";
-import { manualClock } from "../engine/support/manualClock.ts";
+import { manualClock } from "../support/manualClock.ts";
 
 const bls = await createNativeBls();
 const genesis = keccakHash(Buffer.from("genesis"));

@@ -176,7 +176,7 @@ function handleOf(disk: Disk, path: string, file: File, clock: Clock, speed: Dis
 }
 
 /** One machine's ordered map. Batches are atomic, but a crash may lose any suffix of the unsynced ones. */
-export class DurableMap {
+class DurableMap {
   readonly #durable = new Map<string, Uint8Array>();
   #current = new Map<string, Uint8Array>();
   #keys: string[] = [];

@@ -6,7 +6,7 @@ import { CommitteeId } from "../../src/protocol/scalars.ts";
 import type { Scheduler } from "./virtualTime.ts";
 
 /** Time between two blocks of the simulated L1. */
-export const L1_BLOCK_MS = 1_000;
+const L1_BLOCK_MS = 1_000;
 
 /** The light client on L1 at one moment. */
 export interface ClientState {

@@ -51,7 +51,7 @@ const recordless: Sabotage = (world) => {
 };
 
 /** Sabotages of the core's environment, by name. */
-export const SURROUNDINGS: Readonly<Record<string, Sabotage>> = { journal, sync, checksum, finality };
+const SURROUNDINGS: Readonly<Record<string, Sabotage>> = { journal, sync, checksum, finality };
 
 /** All names that `npm run simulate -- --sabotage <name>` accepts. */
 export const SABOTAGES: readonly string[] = [...Object.keys(SURROUNDINGS), ...Object.keys(BROKEN_RULES)];

@@ -15,8 +15,8 @@ import { judge, whileRunning } from "./verdict.ts";
 import { quickConfig, World, type ValidatorPlan } from "./world.ts";
 
 /** Blocks that every honest node must add after stabilization, and how long it may take. */
-export const BLOCKS_AFTER_STABILIZATION = 8n;
-export const LIVENESS_MS = 60_000;
+const BLOCKS_AFTER_STABILIZATION = 8n;
+const LIVENESS_MS = 60_000;
 const START_MS = 1_500;
 const SAMPLE_MS = 1_000;
 /** The share of runs in which the light client on L1 halts, and the share of those in which a fork is the cause. */

@@ -63,9 +63,9 @@ const EPOCH_BLOCKS = 50;
 const PAGE = 100;
 const FINDINGS_MAX = 50;
 /** How much objects and buffers may grow after the warm-up. */
-export const GROWTH_BYTES_MAX = 16 * 1024 * 1024;
+const GROWTH_BYTES_MAX = 16 * 1024 * 1024;
 /** The same limit for total memory, which the allocator releases only in large chunks. */
-export const ANONYMOUS_GROWTH_BYTES_MAX = 64 * 1024 * 1024;
+const ANONYMOUS_GROWTH_BYTES_MAX = 64 * 1024 * 1024;
 
 interface Soak {
   readonly options: SoakOptions;

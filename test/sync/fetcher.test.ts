@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import type { Answer } from "../../src/chain/question.ts";
 import { seededRandom } from "../support/seededRandom.ts";
 import { Fetcher, type FetchOptions, type Source } from "../../src/sync/fetcher.ts";
-import { manualClock } from "../engine/support/manualClock.ts";
+import { manualClock } from "../support/manualClock.ts";
 import { settle, sourceOf, until, type ScriptedSource } from "./source.ts";
 
 const PATIENCE_MS = 100;

@@ -1,6 +1,6 @@
 import type { Answer, Question } from "../../src/chain/question.ts";
 import type { Source } from "../../src/sync/fetcher.ts";
-import type { ManualClock } from "../engine/support/manualClock.ts";
+import type { ManualClock } from "../support/manualClock.ts";
 
 /** A source whose responses are scripted by the test. */
 export interface ScriptedSource extends Source {

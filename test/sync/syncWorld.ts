@@ -19,7 +19,7 @@ import { Fetcher, type Source } from "../../src/sync/fetcher.ts";
 import { Payloads } from "../../src/sync/payloads.ts";
 import { fixedL1 } from "../engine/support/fixedL1.ts";
 import { config, domain, members } from "../engine/support/fourMembers.ts";
-import { manualClock, type ManualClock } from "../engine/support/manualClock.ts";
+import { manualClock, type ManualClock } from "../support/manualClock.ts";
 import { finalize } from "../engine/support/signedChain.ts";
 import { fakeBls } from "../simulation/fakeBls.ts";
 import { SimulatedDisk } from "../storage/simulatedFileSystem.ts";

@@ -1,5 +1,6 @@
 import type { Command } from "commander";
 
+import { MEMBER_BYTES } from "../../protocol/Committee.ts";
 import { iso, penalty, when } from "../format.ts";
 import { columns, report, table } from "../report.ts";
 import { busy } from "../terminal.ts";
@@ -14,9 +15,6 @@ import {
 import { validatorWithTerms } from "./terms.ts";
 import { addTransactionAction, type Plan } from "./transaction.ts";
 import { addValidatorOption } from "./validator.ts";
-
-/** `id u32 | weight u16 | keyHash` for each member. */
-const MEMBER_BYTES = 38;
 
 /** `crema rotate`, `crema settle` and `crema seats`. Anyone can do this for the network; relayers do it automatically. */
 export function addCommittee(program: Command): void {

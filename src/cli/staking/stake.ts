@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 import { getAddress } from "ethers";
 
-import { dueOf, isOpen } from "../../l1/stakeRules.ts";
+import { dueOf, isOpen, SLIPPAGE } from "../../l1/stakeRules.ts";
 import { sharesFor, type Ticket } from "../../l1/staking.ts";
 import { TransactionError } from "../account.ts";
 import { iso, when } from "../format.ts";
@@ -11,8 +11,6 @@ import { showStake } from "./stakeView.ts";
 import { commissionOf, validatorWithTerms, nameOf, now, riskOf, unbondingOf } from "./terms.ts";
 import { addTransactionAction, type Plan } from "./transaction.ts";
 
-/** The share price may rise by 0.1% before the transaction is mined. */
-const SLIPPAGE = 1_000n;
 /** The first delegation of an account to a validator needs the most gas. */
 const DELEGATE_GAS = 150_000n;
 const REWARD_GAS = 140_000n;

@@ -1,4 +1,4 @@
-import { cut, fullPenaltyFrom, highestPenalty } from "../../l1/stakeRules.ts";
+import { cut, fullPenaltyFrom, highestPenalty, WAD } from "../../l1/stakeRules.ts";
 import type { Terms, Validator } from "../../l1/staking.ts";
 import { systemClock } from "../../runtime/clock.ts";
 import { span } from "../../runtime/span.ts";
@@ -6,7 +6,6 @@ import { penalty, percent, when, type Token } from "../format.ts";
 import { OptionError } from "../options.ts";
 import type { Readable } from "./connection.ts";
 
-const WAD = 10n ** 18n;
 
 /** Throws if there is no such validator. */
 export async function validatorWithTerms(

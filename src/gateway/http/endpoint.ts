@@ -81,7 +81,7 @@ export function decode<S extends z.ZodType>(schema: S, value: unknown, part: "pa
   const where = first === undefined || first.at === "" ? part : `${part} ${first.at}`;
   throw new ProblemError("malformed-request", `${where}: ${first?.message ?? "invalid"}`, {
     part,
-    issues: issues satisfies readonly ProblemValue[],
+    issues: issues satisfies ProblemValue[],
   });
 }
 

@@ -1,3 +1,5 @@
+import type { Problem } from "../../api/views.ts";
+
 /**
  * Errors are returned as RFC 9457 problem details (`application/problem+json`). `code` is machine-readable, `title` and
  * `detail` are human-readable, and `values` contains the offending values.
@@ -42,19 +44,9 @@ export const problemKinds = {
 
 export type ProblemCode = keyof typeof problemKinds;
 
-export type ProblemValue = string | number | boolean | null | readonly ProblemValue[] | ProblemValues;
+export type ProblemValue = string | number | boolean | null | ProblemValue[] | ProblemValues;
 export interface ProblemValues {
   readonly [name: string]: ProblemValue;
-}
-
-/** The body of an error response. */
-export interface Problem {
-  readonly type: string;
-  readonly title: string;
-  readonly status: number;
-  readonly code: ProblemCode;
-  readonly detail: string;
-  readonly values: ProblemValues;
 }
 
 /** A failure that is sent to the client, so it must not contain secrets. */

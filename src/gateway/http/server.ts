@@ -14,6 +14,7 @@ import { sleep, type Clock } from "../../runtime/clock.ts";
 import type { Logger } from "../../runtime/logger.ts";
 import { addressGroup } from "../../network/networkField.ts";
 import { limitConnections } from "./connections.ts";
+import { allowCrossOrigin } from "./crossOrigin.ts";
 import { bindRoutes, decode, type Answer, type Endpoint } from "./endpoint.ts";
 import { asProblem, refuseSocket, sendProblem } from "./failures.ts";
 import { createHandlers, type PublicNetwork } from "./handlers.ts";
@@ -39,7 +40,6 @@ const JSON_OVERHEAD_BYTES = 4096;
 /** Subscribers need not send anything. */
 const SUBSCRIBER_MESSAGE_BYTES_MAX = 1024;
 const NOT_READY_RETRY_MS = 1_000;
-const CROSS_ORIGIN_CACHE_SECONDS = 600;
 const MS_PER_SECOND = 1000;
 const JSON_MEDIA_TYPE = "application/json; charset=utf-8";
 const METHODS = ["GET", "POST", "PUT", "PATCH", "DELETE"];
@@ -92,7 +92,7 @@ export async function createApi(dependencies: ApiDependencies): Promise<Api> {
     unsent: new UnsentResponses(clock, limits.sendTimeoutMs),
   };
   addFailures(context);
-  addCrossOrigin(context);
+  allowCrossOrigin(context.app);
   addMeasurement(context);
   await app.register(fastifyRateLimit, {
     max: limits.requestsPerWindow,
@@ -162,21 +162,6 @@ function addFailures({ app, logger }: Context): void {
     const values = { method: request.method, path: request.url.slice(0, URL_PART_LENGTH_MAX) };
     sendProblem(reply, new ProblemError("unknown-route", "see /openapi.json for the available routes", values));
   });
-}
-
-/** Pages of any origin may use the API, because it is public and has no credentials. */
-function addCrossOrigin({ app }: Context): void {
-  app.addHook("onRequest", async (_request, reply) => {
-    void reply.header("access-control-allow-origin", "*");
-  });
-  app.options("/*", async (_request, reply) =>
-    reply
-      .code(204)
-      .header("access-control-allow-methods", "GET, POST")
-      .header("access-control-allow-headers", "content-type")
-      .header("access-control-max-age", CROSS_ORIGIN_CACHE_SECONDS)
-      .send(),
-  );
 }
 
 function addMeasurement({ app, metrics }: Context): void {

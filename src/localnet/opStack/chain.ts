@@ -72,7 +72,7 @@ const L1_HARDFORK = "cancun";
 /** Deeper than any reorg in the tests. */
 const L1_FINALITY_BLOCKS = 64;
 /** Sequencers build on L1 blocks this deep, which are rarely reorged. */
-export const L1_DEPTH = 12;
+const L1_DEPTH = 12;
 const BLOCK_SECONDS = 1;
 const POLL_MS = 100;
 

@@ -1,5 +1,7 @@
 import { parseEther, toBeHex, toQuantity } from "ethers";
 
+import { SEQUENCER_FEE_VAULT } from "../../opstack/checks/derivation.ts";
+
 /** The parameters of a local OP Stack chain. */
 export interface ChainSpec {
   readonly chainId: number;
@@ -17,7 +19,6 @@ export interface ChainSpec {
 
 const GAS_LIMIT = 30_000_000;
 const BASE_FEE = 1_000_000_000;
-const SEQUENCER_FEE_VAULT = "0x4200000000000000000000000000000000000011";
 const BALANCE = parseEther("1000000");
 const ADDRESS_BYTES = 20;
 /** The leading version byte selects the Ecotone format. */

@@ -30,7 +30,7 @@ export interface TrafficOptions {
 }
 
 /** The number of recent transfers to keep. */
-export const TRANSFERS_MAX = 100_000;
+const TRANSFERS_MAX = 100_000;
 const GAS_LIMIT = 21_000;
 const MAX_FEE = 10_000_000_000;
 const TIP = 1_000_000;

@@ -27,7 +27,7 @@ export const DATA_AGE_MAX = BigInt(DATA_BLOCKS_MAX - 16);
 /** Maximum number of blocks whose data is resubmitted concurrently. */
 export const COPIES_MAX = 16;
 /** Maximum number of signature checks per Crema block, because anyone can submit thousands of statements. */
-export const STATEMENTS_CHECKED_MAX = 64;
+const STATEMENTS_CHECKED_MAX = 64;
 
 /** BOND-4: another signer uses the key, or the signing record is out of date. */
 export class KeyInUseError extends Error {

@@ -6,15 +6,14 @@ import { ConfigError } from "../../config/configTable.ts";
 import { createNativeBls } from "../../crypto/blsNative.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
 import * as Statement from "../../rollup/Statement.ts";
-import { sleep, systemClock } from "../../runtime/clock.ts";
+import { systemClock } from "../../runtime/clock.ts";
 import type { Logger } from "../../runtime/logger.ts";
 import { systemRandom } from "../../runtime/random.ts";
-import { isAborted } from "../../runtime/timeLimit.ts";
 import { clientFromNetworkFile, readNetworkFile } from "../../sdk/networkFile.ts";
 import { ProtectionRecordError } from "../../signer/recordFiles.ts";
 import { nodeFileSystem } from "../../storage/nodeFileSystem.ts";
 import { hex, quantity } from "../payload.ts";
-import { callFor, createRpc, isRpcError, type Rpc } from "../rpc.ts";
+import { callFor, createRpc, untilAnswered, type Rpc } from "../rpc.ts";
 import { leasesOf } from "../secrets.ts";
 import { addStatusRoutes } from "../statusRoutes.ts";
 import { BondSigner, KeyInUseError, type BondKey } from "./bondSigner.ts";
@@ -23,7 +22,6 @@ import { createMetrics } from "./metrics.ts";
 import { openSigningRecord, type SigningRecord } from "./signingRecord.ts";
 import { describe, measure } from "./status.ts";
 
-const RETRY_MS = 1_000;
 
 export function bondKey({ address, signingKey }: BaseWallet): BondKey {
   return {
@@ -122,18 +120,4 @@ async function openRecord(
   } catch (error) {
     throw error instanceof ProtectionRecordError ? new ConfigError([`recordDir: ${error.message}`]) : error;
   }
-}
-
-/** Retries until the nodes respond. Returns undefined if the signal aborts first. */
-async function untilAnswered<T>(logger: Logger, signal: AbortSignal, ask: () => Promise<T>): Promise<T | undefined> {
-  while (!isAborted(signal)) {
-    try {
-      return await ask();
-    } catch (error) {
-      if (!isAborted(signal) && !isRpcError(error)) throw error;
-      logger.warn("L1 or the chain's execution client is not responding yet; retrying", { error });
-      await sleep(systemClock, RETRY_MS, signal);
-    }
-  }
-  return undefined;
 }

@@ -15,7 +15,7 @@ export const CHECKPOINT_BLOCKS = 100n;
 /** At one block per second, this covers seven hours. */
 export const CHECKPOINTS_MAX = 256;
 /** Each checkpoint takes a few hundred bytes. Settings can take up to 16 KiB, but rarely change. */
-export const FILE_BYTES_MAX = 4 * 1024 * 1024;
+const FILE_BYTES_MAX = 4 * 1024 * 1024;
 const VERSION = 1;
 
 /** A position in the namespace from which a reader can continue. */

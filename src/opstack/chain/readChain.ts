@@ -46,7 +46,7 @@ export async function* readChain(
 }
 
 /** Crema has pruned the blocks that a reader would have to start from. */
-export class TooOldError extends SdkError {
+class TooOldError extends SdkError {
   override readonly name = "TooOldError";
 
   constructor(timestamp: bigint) {

@@ -20,7 +20,7 @@ export interface Sources {
   readonly events: L1Events;
 }
 
-const SEQUENCER_FEE_VAULT = "0x4200000000000000000000000000000000000011";
+export const SEQUENCER_FEE_VAULT = "0x4200000000000000000000000000000000000011";
 
 /**
  * The allowed payload fields. Any other field is rejected, because clients match names case-insensitively, so `Transactions`

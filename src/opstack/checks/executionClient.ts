@@ -13,7 +13,7 @@ import { isActive, type RollupConfig } from "./rollupConfig.ts";
 import { UNSET, type SystemConfig } from "./systemConfig.ts";
 
 /** Maximum number of blocks cached as potential parents. */
-export const L2_BLOCKS_MAX = 64;
+const L2_BLOCKS_MAX = 64;
 /** The timeout that the Engine API specifies. */
 const EXECUTION_TIMEOUT_MS = 8_000;
 

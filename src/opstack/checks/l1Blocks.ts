@@ -14,13 +14,13 @@ import { isActive, type RollupConfig } from "./rollupConfig.ts";
 import { changesIn, CONFIG_UPDATE, type Changes } from "./systemConfig.ts";
 
 /** Maximum number of cached L1 blocks. */
-export const L1_BLOCKS_MAX = 32;
+const L1_BLOCKS_MAX = 32;
 /** How long a cached block is assumed to be canonical before it is checked again. */
 export const RECHECK_MS = 10_000;
 /** Minimum interval between requests for a missing L1 block. */
 export const RETRY_MS = 250;
 /** L1 nodes are never exactly in sync, so checkers require this many fewer confirmations than sequencers. */
-export const CONFIRMATIONS_MARGIN = 2;
+const CONFIRMATIONS_MARGIN = 2;
 
 /** The part of an L1 block's header that derivation uses. */
 export interface L1Block extends BlockId {

@@ -34,7 +34,7 @@ const U32_MAX = (1n << 32n) - 1n;
 const ADDRESS_MAX = (1n << 160n) - 1n;
 
 /** Splits ABI-encoded data into words of 32 bytes. */
-export function wordsOf(data: string): readonly bigint[] {
+function wordsOf(data: string): readonly bigint[] {
   return (data.slice(2).match(/.{64}/g) ?? []).map((word) => BigInt(`0x${word}`));
 }
 

@@ -47,7 +47,7 @@ export const ORDERING_FIELDS = {
 
 export type OrderingConfig = Values<typeof ORDERING_FIELDS>;
 
-export const ORDERING_RELATIONS: readonly Relation<OrderingConfig>[] = [
+const ORDERING_RELATIONS: readonly Relation<OrderingConfig>[] = [
   {
     sentence: "engineUrl and engineJwtFile must be set together",
     holds: ({ engineUrl, engineJwtFile }) => (engineUrl === null) === (engineJwtFile === null),

@@ -8,21 +8,20 @@ import { isAborted } from "../../runtime/timeLimit.ts";
 import { clientFromNetworkFile } from "../../sdk/networkFile.ts";
 import { quantity } from "../payload.ts";
 import { createProxyServer, PUBLIC_LIMITS } from "../proxy/server.ts";
-import { callFor, createRpc, isRpcError, type RpcClient } from "../rpc.ts";
+import { callFor, createRpc, untilAnswered } from "../rpc.ts";
 import { leasesOf, readSecret } from "../secrets.ts";
 import type { OrderingConfig } from "./config.ts";
 import { createEngineProxy } from "./engineProxy.ts";
 import { NamespaceReader } from "./namespaceReader.ts";
 import { PENDING_POLL_MS, UserGateway } from "./userGateway.ts";
 
-const RETRY_MS = 1_000;
 
 /** Accepts user transactions until the signal aborts. On a sequencer, it also builds blocks from them. */
 export async function runOrdering(config: OrderingConfig, logger: Logger, signal: AbortSignal): Promise<void> {
   const { engineUrl, engineJwtFile } = config;
   const jwtSecret = engineJwtFile === null ? undefined : readSecret(engineJwtFile, "engineJwtFile");
   const geth = createRpc({ url: config.gethUrl });
-  const chainId = await askChainId(geth, logger, signal);
+  const chainId = await untilAnswered(logger, signal, () => callFor(geth, quantity, "eth_chainId", [], { signal }));
   if (chainId === undefined) return;
   const namespace = NamespaceId(chainId);
   const client = await clientFromNetworkFile(config.network, {
@@ -58,19 +57,4 @@ export async function runOrdering(config: OrderingConfig, logger: Logger, signal
   } finally {
     await Promise.all(servers.map((server) => server.close()));
   }
-}
-
-/** Undefined if the signal aborts first. */
-async function askChainId(geth: RpcClient, logger: Logger, signal: AbortSignal): Promise<bigint | undefined> {
-  while (!isAborted(signal)) {
-    try {
-      return await callFor(geth, quantity, "eth_chainId", [], { signal });
-    } catch (error) {
-      if (isAborted(signal)) break;
-      if (!isRpcError(error)) throw error;
-      logger.warn("waiting for op-geth", { error });
-      await sleep(systemClock, RETRY_MS, signal);
-    }
-  }
-  return undefined;
 }

@@ -8,7 +8,7 @@ import type { Logger } from "../../runtime/logger.ts";
 import type { Client, Queued } from "../../sdk/client.ts";
 import { SdkError } from "../../sdk/errors.ts";
 import { hex, quantity } from "../payload.ts";
-import { CallError, SERVER_ERROR, type Answer, type Call, type Handler } from "../proxy/jsonRpc.ts";
+import { CallError, INVALID_PARAMS, METHOD_NOT_FOUND, SERVER_ERROR, type Answer, type Call, type Handler } from "../proxy/jsonRpc.ts";
 import { isPublic } from "../proxy/publicMethods.ts";
 import { callFor, RpcRefusedError, type RpcClient } from "../rpc.ts";
 import { gasShare } from "./order.ts";
@@ -37,7 +37,6 @@ const REPEAT_MS = 45_000;
 const LIFETIME_MS = 3 * 60 * 60_000;
 const HEAD_AGE_MAX_MS = 500;
 
-const INVALID_PARAMS = -32_602;
 const ALREADY_KNOWN = /already known/;
 
 const headSchema = z.object({ gasLimit: quantity, baseFeePerGas: quantity });
@@ -68,7 +67,7 @@ export class UserGateway {
   readonly handle: Handler = async (call, signal): Promise<Answer | Call> => {
     if (call.method === "eth_sendRawTransaction") return { result: await this.#send(call, signal) };
     if (isPublic(call.method)) return call;
-    throw new CallError(-32_601, `the method ${call.method} does not exist/is not available`);
+    throw new CallError(METHOD_NOT_FOUND, `the method ${call.method} does not exist/is not available`);
   };
 
   /** Returns the hash, or throws the error that op-geth would give. */

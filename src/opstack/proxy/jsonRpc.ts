@@ -43,7 +43,9 @@ export interface ProxyLimits {
 }
 
 const PARSE_ERROR = -32_700;
-const INVALID_REQUEST = -32_600;
+export const INVALID_REQUEST = -32_600;
+export const METHOD_NOT_FOUND = -32_601;
+export const INVALID_PARAMS = -32_602;
 const INTERNAL_ERROR = -32_603;
 /** geth's code for most errors. */
 export const SERVER_ERROR = -32_000;

@@ -1,6 +1,7 @@
 import fastify, { type FastifyInstance } from "fastify";
 
 import { limitConnections } from "../../gateway/http/connections.ts";
+import { allowCrossOrigin } from "../../gateway/http/crossOrigin.ts";
 import { answerBody, type ProxyLimits, type ProxyPorts } from "./jsonRpc.ts";
 
 export interface ServerLimits extends ProxyLimits {
@@ -24,8 +25,6 @@ export interface ServerPorts extends ProxyPorts {
 }
 
 const UNAUTHORIZED = 401;
-const NO_CONTENT = 204;
-const CROSS_ORIGIN_CACHE_SECONDS = 600;
 
 /** An HTTP server for JSON-RPC in front of a node. */
 export function createProxyServer(ports: ServerPorts, limits: ServerLimits): FastifyInstance {
@@ -42,25 +41,11 @@ export function createProxyServer(ports: ServerPorts, limits: ServerLimits): Fas
   app.addContentTypeParser("application/json", { parseAs: "string" }, (_request, body, done) => {
     done(null, body);
   });
-  if (isAuthorized === undefined) addCrossOrigin(app);
+  if (isAuthorized === undefined) allowCrossOrigin(app, "/", "POST");
   app.post("/", async (request, reply) => {
     if (isAuthorized?.(request.headers.authorization) === false) return reply.code(UNAUTHORIZED).send("unauthorized");
     void reply.type("application/json");
     return answerBody(String(request.body), ports, limits);
   });
   return app;
-}
-
-function addCrossOrigin(app: FastifyInstance): void {
-  app.addHook("onRequest", async (_request, reply) => {
-    void reply.header("access-control-allow-origin", "*");
-  });
-  app.options("/", async (_request, reply) =>
-    reply
-      .code(NO_CONTENT)
-      .header("access-control-allow-methods", "POST")
-      .header("access-control-allow-headers", "content-type")
-      .header("access-control-max-age", CROSS_ORIGIN_CACHE_SECONDS)
-      .send(),
-  );
 }

@@ -3,7 +3,7 @@ import * as z from "zod";
 
 import type { Logger } from "../../runtime/logger.ts";
 import { PAYLOAD_JSON_BYTES_MAX, parsePayload, type Payload } from "../payload.ts";
-import { CallError } from "../proxy/jsonRpc.ts";
+import { CallError, INVALID_PARAMS, INVALID_REQUEST, METHOD_NOT_FOUND, SERVER_ERROR } from "../proxy/jsonRpc.ts";
 import { addStatusRoutes } from "../statusRoutes.ts";
 import type { Metrics } from "./metrics.ts";
 
@@ -31,10 +31,6 @@ const call = z.object({
   params: z.array(z.unknown()).max(8).default([]),
 });
 
-const METHOD_NOT_FOUND = -32_601;
-const INVALID_PARAMS = -32_602;
-const INVALID_REQUEST = -32_600;
-const FAILED = -32_000;
 
 /**
  * The part of op-conductor's interface that op-node uses (`op-conductor/rpc/api.go`), and the routes for operators. Anyone who
@@ -76,7 +72,7 @@ export function createConductor(ports: ConductorPorts): FastifyInstance {
         return { jsonrpc: "2.0", id, error: { code: error.code, message: error.message } };
       if (!(error instanceof NotConfirmedError)) logger.error("a call from op-node failed", { method, error });
       const message = error instanceof Error ? error.message : String(error);
-      return { jsonrpc: "2.0", id, error: { code: FAILED, message } };
+      return { jsonrpc: "2.0", id, error: { code: SERVER_ERROR, message } };
     }
   });
   addStatusRoutes(app, { registry: metrics.registry, isReady, isHelpless, status });

@@ -123,7 +123,7 @@ export const SIDECAR_FIELDS = {
 
 export type SidecarConfig = Values<typeof SIDECAR_FIELDS>;
 
-export const SIDECAR_RELATIONS: readonly Relation<SidecarConfig>[] = [
+const SIDECAR_RELATIONS: readonly Relation<SidecarConfig>[] = [
   {
     sentence: "a sequencer needs keyFile, because its blocks have to be signed",
     holds: ({ sequencer, keyFile }) => !sequencer || keyFile !== null,

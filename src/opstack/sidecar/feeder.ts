@@ -11,7 +11,7 @@ import type { OpNode, SyncStatus } from "./opNode.ts";
 
 /** Limits on the blocks buffered for op-node. */
 export const HELD_BYTES_MAX = 64 * 1024 * 1024;
-export const HELD_BLOCKS_MAX = 20_000;
+const HELD_BLOCKS_MAX = 20_000;
 /** How often op-node's status is read. */
 const POLL_MS = 500;
 /** Delay before op-node is sent one of its own blocks. Its sequencer can hang if it receives a block that it is still inserting. */

@@ -1,9 +1,8 @@
-import { CallError, type Handler } from "../proxy/jsonRpc.ts";
+import { CallError, METHOD_NOT_FOUND, type Handler } from "../proxy/jsonRpc.ts";
 import { isPublic } from "../proxy/publicMethods.ts";
 import { usesTags, withoutTags, type BlockTag } from "./blockTags.ts";
 import type { ConfirmedBlock } from "./confirmedBlock.ts";
 
-const METHOD_NOT_FOUND = -32_601;
 
 /** Serves `crema_confirmedBlock`, and replaces the given tags with the confirmed block in all other calls. */
 export function createTagsHandler(confirmed: Pick<ConfirmedBlock, "get">, tags: ReadonlySet<BlockTag>): Handler {

@@ -25,7 +25,7 @@ import {
   headerNow,
   install,
   rotate,
-  type TestCommittee,
+  revertsIn, type TestCommittee,
   type World,
 } from "../support/world.ts";
 
@@ -50,10 +50,7 @@ describe("L1LightClient: advance", () => {
     world = await restore();
   });
 
-  const refused = (call: Promise<unknown>, error: string, ...args: unknown[]) => {
-    const expected = expect(call).to.be.revertedWithCustomError(world.lightClient, error);
-    return args.length === 0 ? expected : expected.withArgs(...args);
-  };
+  const refused = revertsIn(() => world.lightClient);
   const attempt = (header: TestHeader, committee = first) => advance(world, committee, { header });
 
   it("LC-34: installs committee 1 with the first block, and makes each block the latest checkpoint", async () => {

@@ -17,7 +17,7 @@ import {
   type TestBlock,
 } from "../support/branch.ts";
 import { digestOf, type TestHeader, word } from "../support/header.ts";
-import { certify, DAY, finalize, LATEST, type TestCommittee, type World } from "../support/world.ts";
+import { certify, DAY, finalize, LATEST, revertsIn, type TestCommittee, type World } from "../support/world.ts";
 
 describe("L1LightClient: freeze", () => {
   let restore: () => Promise<World>;
@@ -36,10 +36,7 @@ describe("L1LightClient: freeze", () => {
     world = await restore();
   });
 
-  const refused = (call: Promise<unknown>, error: string, ...args: unknown[]) => {
-    const expected = expect(call).to.be.revertedWithCustomError(world.lightClient, error);
-    return args.length === 0 ? expected : expected.withArgs(...args);
-  };
+  const refused = revertsIn(() => world.lightClient);
   const block = (parent: Branch, fields: Partial<TestHeader> & { height: bigint }) => blockOn(world, parent, fields);
 
   const final = (made: TestBlock) => finalized(world, made.header.committee === 1n ? first : second, made);

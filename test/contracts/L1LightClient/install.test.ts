@@ -13,7 +13,7 @@ import {
   installation,
   register,
   rotate,
-  type TestCommittee,
+  revertsIn, type TestCommittee,
   TOKENS,
   type World,
 } from "../support/world.ts";
@@ -55,10 +55,7 @@ describe("L1LightClient: install", () => {
     world = await restore();
   });
 
-  const refused = (call: Promise<unknown>, error: string, ...args: unknown[]) => {
-    const expected = expect(call).to.be.revertedWithCustomError(world.lightClient, error);
-    return args.length === 0 ? expected : expected.withArgs(...args);
-  };
+  const refused = revertsIn(() => world.lightClient);
 
   it("writes only keys that are not in another file, to an account that cannot be executed", async () => {
     const { lightClient, ethers } = world;

@@ -25,7 +25,7 @@ import {
   install,
   LATEST,
   rotate,
-  type TestCommittee,
+  revertsIn, type TestCommittee,
   type World,
 } from "../support/world.ts";
 
@@ -58,10 +58,7 @@ describe("L1LightClient: resume", () => {
     world = await restore();
   });
 
-  const refused = (call: Promise<unknown>, error: string, ...args: unknown[]) => {
-    const expected = expect(call).to.be.revertedWithCustomError(world.lightClient, error);
-    return args.length === 0 ? expected : expected.withArgs(...args);
-  };
+  const refused = revertsIn(() => world.lightClient);
   const resume = (committee: TestCommittee, epoch: bigint, from = last) =>
     world.lightClient.resume(...resumption(world, committee, epoch, from, checkpointOf(last.header)));
   const above = (fields: Partial<TestHeader> & { height: bigint }) => blockOn(world, last.branch, fields);

@@ -13,7 +13,7 @@ export type KeyWords = [string, string, string, string];
 /** A G2 point in EIP-2537 encoding. */
 export type SignatureWords = [string, string, string, string, string, string, string, string];
 
-export const TAG = "BLS_SIG_BLS12381G2_XMD:SHA-256_SSWU_RO_POP_";
+const TAG = "BLS_SIG_BLS12381G2_XMD:SHA-256_SSWU_RO_POP_";
 export const FIELD_MODULUS = bls12_381.fields.Fp.ORDER;
 export const GROUP_ORDER = bls12_381.fields.Fr.ORDER;
 export const NO_SIGNATURE = Array.from({ length: 8 }, () => toBeHex(0, 32)) as SignatureWords;

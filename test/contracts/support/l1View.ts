@@ -15,7 +15,7 @@ export interface Trie {
 }
 
 /** Builds a trie with hashed keys. Branches that lead to none of the given keys hold placeholder hashes. */
-export function trieOf(values: ReadonlyMap<string, string>, depthMin: number): Trie {
+function trieOf(values: ReadonlyMap<string, string>, depthMin: number): Trie {
   const nodes = new Map<string, string>();
   const entries = [...values].map(([key, value]) => ({ path: nibblesOf(key), value }));
 

@@ -1,6 +1,7 @@
 import type { HardhatEthers, HardhatEthersSigner } from "@nomicfoundation/hardhat-ethers/types";
 import type { NetworkHelpers } from "@nomicfoundation/hardhat-network-helpers/types";
-import { AbiCoder, concat, getCreateAddress, hexlify, keccak256, toBeHex } from "ethers";
+import { expect } from "chai";
+import { AbiCoder, concat, getCreateAddress, hexlify, keccak256, toBeHex, type BaseContract } from "ethers";
 
 import type { DevelopmentToken, L1LightClient, Slasher, StakeTable } from "../../../types/ethers-contracts/index.js";
 import { keyPair, sign, type KeyPair, type SignatureWords, signatureWords } from "./bls.ts";
@@ -217,4 +218,12 @@ export async function currentBlock(world: Pick<World, "ethers">): Promise<bigint
 
 export function checkpointOf(header: TestHeader) {
   return { blockHash: hashHeader(header), history: header.history, height: header.height };
+}
+
+/** Returns an assertion that a call reverts with one of the contract's errors, and with these arguments if any are given. */
+export function revertsIn(contract: () => BaseContract) {
+  return (call: Promise<unknown>, error: string, ...args: unknown[]) => {
+    const expected = expect(call).to.be.revertedWithCustomError(contract(), error);
+    return args.length === 0 ? expected : expected.withArgs(...args);
+  };
 }

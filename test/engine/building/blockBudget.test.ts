@@ -7,7 +7,7 @@ import {
   FIRST_BYTES,
   BUDGET_BYTES_MIN,
 } from "../../../src/engine/building/blockBudget.ts";
-import { manualClock } from "../support/manualClock.ts";
+import { manualClock } from "../../support/manualClock.ts";
 
 const MAX = 4 * 1024 * 1024;
 

@@ -8,7 +8,7 @@ import * as Header from "../../../src/protocol/Header.ts";
 import { CommitteeId, Epoch, Height, View } from "../../../src/protocol/scalars.ts";
 import { quickConfig } from "../../simulation/world.ts";
 import { fixedL1 } from "../support/fixedL1.ts";
-import { manualClock, type ManualClock } from "../support/manualClock.ts";
+import { manualClock, type ManualClock } from "../../support/manualClock.ts";
 
 const config = quickConfig({ genesisTimeMs: 1_700_000_000_000, maxClockDriftMs: 400, maxAnchorLag: 3 });
 const genesis = Genesis.header(config);

@@ -6,7 +6,7 @@ import { TRANSACTIONS_BYTES_MAX, TRANSACTIONS_MAX } from "../../../src/mesh/mess
 import { NamespaceId } from "../../../src/protocol/scalars.ts";
 import * as Transaction from "../../../src/protocol/Transaction.ts";
 import { peerOf } from "../support/fourMembers.ts";
-import { manualClock } from "../support/manualClock.ts";
+import { manualClock } from "../../support/manualClock.ts";
 
 const OWN_SEAT = 3;
 const SEATS = [0, 1, 2, 3];

@@ -12,7 +12,7 @@ import { fakeBls } from "../../simulation/fakeBls.ts";
 import { memoryPayloads } from "../../support/memoryPayloads.ts";
 import { fixedL1 } from "./fixedL1.ts";
 import { config, domain, members, peerOf, secrets } from "./fourMembers.ts";
-import { manualClock, type ManualClock } from "./manualClock.ts";
+import { manualClock, type ManualClock } from "../../support/manualClock.ts";
 import { memoryJournal } from "./memoryJournal.ts";
 import { oneKey, plainSigner } from "./plainSigner.ts";
 

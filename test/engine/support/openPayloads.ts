@@ -8,7 +8,7 @@ import { createMemoryStore } from "../../support/memoryStore.ts";
 import type { Store } from "../../../src/storage/store.ts";
 import { memoryPayloads } from "../../support/memoryPayloads.ts";
 import { config, membersFrom } from "./fourMembers.ts";
-import { manualClock, type ManualClock } from "./manualClock.ts";
+import { manualClock, type ManualClock } from "../../support/manualClock.ts";
 
 export interface Search {
   readonly block: Hash;

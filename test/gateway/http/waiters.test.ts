@@ -16,7 +16,7 @@ import { NamespaceId } from "../../../src/protocol/scalars.ts";
 import * as Transaction from "../../../src/protocol/Transaction.ts";
 import { systemClock, type Clock } from "../../../src/runtime/clock.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
-import { manualClock } from "../../engine/support/manualClock.ts";
+import { manualClock } from "../../support/manualClock.ts";
 import { bls, Chain, config, domain, EPOCH_LENGTH, makeCommittee } from "./chain.ts";
 import { memoryNode, type MemoryNode } from "./memoryNode.ts";
 

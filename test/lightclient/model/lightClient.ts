@@ -213,7 +213,7 @@ export function store(
 }
 
 /** The ring position of an entry with this timestamp. */
-export function ringPlace(nowSeconds: bigint, ringInterval: bigint): number {
+function ringPlace(nowSeconds: bigint, ringInterval: bigint): number {
   return Number((nowSeconds / ringInterval) % BigInt(RING_SIZE));
 }
 

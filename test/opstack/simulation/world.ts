@@ -20,7 +20,7 @@ import { ProcessClock, Scheduler } from "../../simulation/virtualTime.ts";
 import { Ledger } from "./ledger.ts";
 import { genesisOf, OpNodeDouble, transfer } from "./opNode.ts";
 
-export const BLOCK_TIME_MS = 1_000;
+const BLOCK_TIME_MS = 1_000;
 const ORIGIN_MS = 1_800_000_000_000;
 const CREMA_LATENCY_MS = 30;
 const PEER_LATENCY_MS = 10;

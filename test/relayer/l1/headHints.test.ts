@@ -7,7 +7,7 @@ import { HINT_GAP_MS, watchHeads, type HeadHints } from "../../../relayer/l1/hea
 import { systemClock } from "../../../src/runtime/clock.ts";
 import { silentLogger, type Logger } from "../../../src/runtime/logger.ts";
 import { startAnvil } from "../support/anvil.ts";
-import { manualClock } from "../support/manualClock.ts";
+import { manualClock } from "../../support/manualClock.ts";
 import { until } from "../support/world.ts";
 
 describe("EP-5: WebSocket endpoints wake the relayer", () => {

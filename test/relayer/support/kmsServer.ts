@@ -39,7 +39,7 @@ const publicKeyRequest = z.strictObject({ KeyId: z.literal(KEY_ID) });
 const { ORDER } = secp256k1.Point.Fn;
 
 /** SubjectPublicKeyInfo of an uncompressed secp256k1 point. */
-export function spkiOf(secretKey: Uint8Array): Uint8Array {
+function spkiOf(secretKey: Uint8Array): Uint8Array {
   const header = Buffer.from("3056301006072a8648ce3d020106052b8104000a034200", "hex");
   return Buffer.concat([header, secp256k1.getPublicKey(secretKey, false)]);
 }

@@ -16,7 +16,7 @@ import { systemClock } from "../../../src/runtime/clock.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
 import { CHAIN_ID, startAnvil, type Anvil } from "./anvil.ts";
 import { temporaryFolder } from "./backends.ts";
-import { manualClock, type ManualClock } from "./manualClock.ts";
+import { manualClock, type ManualClock } from "../../support/manualClock.ts";
 
 const GWEI = 1_000_000_000n;
 export const TARGET = "0x00000000000000000000000000000000000000aa";

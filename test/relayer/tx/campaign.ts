@@ -9,7 +9,7 @@ import { TxManager, type RevertClass, type TxLimits, type TxObserver } from "../
 import { silentLogger } from "../../../src/runtime/logger.ts";
 import type { Random } from "../../../src/runtime/random.ts";
 import { seededRandom } from "../../support/seededRandom.ts";
-import { manualClock, type ManualClock } from "../support/manualClock.ts";
+import { manualClock, type ManualClock } from "../../support/manualClock.ts";
 import { CALM, ERRORS, ETHER, ModelL1, type Fate, type Conditions } from "./modelL1.ts";
 
 const GWEI = 1_000_000_000n;

@@ -4,7 +4,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { FenceLostError, takeRedisLock, type RedisLock } from "../../../relayer/tx/keyLock.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
 import { presentBackends, redisServerPath, temporaryFolder } from "../support/backends.ts";
-import { manualClock } from "../support/manualClock.ts";
+import { manualClock } from "../../support/manualClock.ts";
 import { startRedisServer, type RedisServer } from "../support/redisServer.ts";
 
 const present = presentBackends().includes("redis");

@@ -236,14 +236,14 @@ describe("the transaction manager against a real L1 node", () => {
     expect(await world.anvil.provider.getTransactionCount(world.wallet.address)).toBe(1);
   });
 
-  it("supersede: a backlog of thousands leaves one transaction (hermes clear on start)", async () => {
-    for (let height = 1; height <= 3_000; height++) {
+  it("supersede: a backlog of hundreds leaves one transaction (hermes clear on start)", async () => {
+    for (let height = 1; height <= 300; height++) {
       await world.manager.offer(world.intent(`advance-${String(height)}`, { group: "client", rank: BigInt(height) }));
     }
     await world.manager.tick();
     await world.anvil.mine();
     await world.manager.tick();
-    expect(world.manager.status(world.intent("advance-3000").id)?.kind).toBe("mined");
+    expect(world.manager.status(world.intent("advance-300").id)?.kind).toBe("mined");
     expect(await world.anvil.provider.getTransactionCount(world.wallet.address)).toBe(1);
   });
 

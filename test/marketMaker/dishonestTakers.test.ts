@@ -11,7 +11,7 @@ import { silentLogger } from "../../src/runtime/logger.ts";
 import type { Client } from "../../src/sdk/client.ts";
 import { swapOutcome } from "../../src/sdk/swap.ts";
 import { addressOf } from "../../src/sdk/swapContract.ts";
-import { manualClock } from "../engine/support/manualClock.ts";
+import { manualClock } from "../support/manualClock.ts";
 import { AMOUNT, EPOCH_LENGTH, MAKER, modelMarket, PAIR } from "./market.ts";
 import { ESCROW, modelAccount } from "./modelChain.ts";
 

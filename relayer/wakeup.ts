@@ -1,13 +1,13 @@
 import type { Clock } from "../src/runtime/clock.ts";
 
 /** Lets a loop sleep until there is something to do. */
-export interface Notifier {
+export interface Wakeup {
   /** Resolves after `delayMs` or on `notify`. Resolves immediately if `notify` was called since the last wait. */
   wait(delayMs: number): Promise<void>;
   notify(): void;
 }
 
-export function createNotifier(clock: Clock): Notifier {
+export function createWakeup(clock: Clock): Wakeup {
   let isNotified = false;
   let wake: () => void = () => undefined;
   return {

@@ -1,11 +1,15 @@
-import type { Clock } from "../../../src/runtime/clock.ts";
+import type { Clock } from "../../src/runtime/clock.ts";
 
 export interface ManualClock extends Clock {
   /** Advances the time, and fires due timers in order. */
   advance(ms: number): void;
+  /** Moves wall time alone, as an operator or NTP does. */
+  setWall(ms: number): void;
+  /** The number of pending timers. */
+  timers(): number;
 }
 
-/** A clock that moves only when told. */
+/** A clock that advances only when the test moves it. */
 export function manualClock(wallMs = 1_700_000_000_000): ManualClock {
   let nowMs = 0;
   let timers: { readonly atMs: number; readonly callback: () => void }[] = [];
@@ -19,6 +23,8 @@ export function manualClock(wallMs = 1_700_000_000_000): ManualClock {
         timers = timers.filter((other) => other !== timer);
       };
     },
+    setWall: (ms) => (wallMs = ms - nowMs),
+    timers: () => timers.length,
     advance: (ms) => {
       const untilMs = nowMs + ms;
       for (;;) {

@@ -8,7 +8,7 @@ const DAY_MS = 86_400_000;
 const GWEI = 1_000_000_000n;
 
 /** Incidents that have hit other relayers or can happen on any L1. docs/relayer-faults.md lists them. */
-describe("incidents, against a real L1 node", () => {
+describe("faults of a real L1 node", () => {
   let world: TxWorld;
   beforeEach(async () => {
     world = await createTxWorld();
