@@ -4,7 +4,7 @@ import type { ClientReader } from "./l1/reader.ts";
 
 /**
  * Reads the state of the light client and of Crema. Rejects if the client's chain is unavailable, but tolerates
- * unavailable nodes. TX-14: the contracts are reread only if the chain's head has changed since `last`.
+ * unavailable nodes. The contracts are reread only if the chain's head has changed since `last`.
  */
 async function readState({ reader, stake, nodes, logger }: ClientSources, last?: State): Promise<State> {
   await stake.refresh();

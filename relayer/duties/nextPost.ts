@@ -47,7 +47,7 @@ export function nextPost(client: ClientState, offer: Offer, policy: PostPolicy, 
   return { kind: "advance", finalized: offer.newest, urgentAtMs };
 }
 
-/** POST-2. */
+/** POST-2: whether the operator's policy calls for a new checkpoint. */
 function isDue(client: ClientState, height: bigint, policy: PostPolicy, l1Seconds: bigint): boolean {
   if (client.height === 0n) return true;
   const age = l1Seconds > client.freshAt ? l1Seconds - client.freshAt : 0n;

@@ -36,7 +36,7 @@ const TRANSIENT = new Set([
 ]);
 
 /**
- * PURSE-4: signs with a secp256k1 key (`ECC_SECG_P256K1`, `SIGN_VERIFY`) that never leaves AWS KMS. KMS returns a DER
+ * Signs with a secp256k1 key (`ECC_SECG_P256K1`, `SIGN_VERIFY`) that never leaves AWS KMS. KMS returns a DER
  * signature whose s may be high and which has no recovery bit, so both bits are tried. Credentials come from the
  * default AWS provider chain. Rejects with `KeyError` if KMS denies the request or uses the wrong key, and with
  * `SignerUnavailableError` on any other failure.

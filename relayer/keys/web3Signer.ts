@@ -27,7 +27,7 @@ const answerSchema = z.union([
 ]);
 
 /**
- * PURSE-3: a remote signer that speaks Ethereum JSON-RPC `eth_signTransaction` (Web3Signer, clef, Consensys EthSigner).
+ * KEY-2: a remote signer that speaks Ethereum JSON-RPC `eth_signTransaction` (Web3Signer, clef, Consensys EthSigner).
  * The response must be the requested transaction, signed by the expected account, so the signer cannot substitute
  * another. Rejects with `KeyError` if the signer refuses or signs something else, and with `SignerUnavailableError` if
  * it does not respond.

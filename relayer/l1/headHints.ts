@@ -24,7 +24,7 @@ const SILENCE_MS = 120_000;
 const SUBSCRIBE = JSON.stringify({ jsonrpc: "2.0", id: 1, method: "eth_subscribe", params: ["newHeads"] });
 
 /**
- * EP-5: subscribes to new L1 blocks over WebSockets. A notification only wakes the relayer early: it still queries all
+ * Subscribes to new L1 blocks over WebSockets. A notification only wakes the relayer early: it still queries all
  * endpoints and keeps polling. Dropped connections are reopened with backoff.
  */
 export function watchHeads(options: HeadHintsOptions): HeadHints {

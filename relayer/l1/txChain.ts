@@ -42,7 +42,7 @@ export class TxChain implements Chain {
 
   async status(address: string): Promise<ChainStatus> {
     const head = await this.#headBlock("fresh");
-    // TX-14: the rest of the status can only change with a new block.
+    // The rest of the status can only change with a new block.
     if (this.#last?.headHash === head.hash && this.#last.address === address) return this.#last;
     const headNumber = Number(head.number);
     const at = `0x${head.number.toString(16)}`;

@@ -24,7 +24,7 @@ export function supersedes(newer: Intent, older: Intent): boolean {
   return newer.group !== "" && newer.group === older.group && newer.rank > older.rank;
 }
 
-/** JOB-2: equal intents have the same id in every replica and after every restart. */
+/** Equal intents have the same id in every replica and after every restart. */
 export function intentId(chainId: bigint, label: string, to: string, data: string): Hash {
   return keccakHash(
     new TextEncoder().encode(`${chainId.toString()} ${label} ${to.toLowerCase()} ${data.toLowerCase()}`),

@@ -49,7 +49,7 @@ const intentRecordSchema = z.object({
   askedAtMs: z.number().default(0),
   /** Number of transactions that reverted. */
   reverts: z.number().int().default(0),
-  /** Estimated once, before the first signature (TX-9). */
+  /** Estimated once, before the first signature. */
   gasLimit: amount.nullable(),
 });
 

@@ -54,7 +54,7 @@ export type SlotStep =
 const REORG_BLOCKS = 16;
 
 /**
- * TX-12: whether fetching a slot's receipts could reveal anything new. Each receipt costs a request to every endpoint,
+ * Whether fetching a slot's receipts could reveal anything new. Each receipt costs a request to every endpoint,
  * and thousands of slots pile up if L1 stops finalizing.
  */
 export function needsReceipts(slot: SlotRecord, at: ChainStatus, isNewHead: boolean): boolean {

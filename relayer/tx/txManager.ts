@@ -315,7 +315,7 @@ export class TxManager {
       if (typeof gas === "bigint") return { record: newest, gasLimit: gas, purpose };
     }
     const gas = await this.#preflight(carried);
-    // TX-9: keep the gas limit, because a new estimate would include the effect of the pending transaction. If L1 is
+    // Keep the gas limit, because a new estimate would include the effect of the pending transaction. If L1 is
     // unavailable, rely on the earlier simulation, since nothing else can be sent until this nonce is used.
     const gasLimit = gas === "refused" ? gas : (carried.gasLimit ?? gas);
     return typeof gasLimit === "bigint" ? { record: carried, gasLimit, purpose: "bump" } : EMPTY_TRANSFER;

@@ -157,7 +157,7 @@ export class ChainStore {
   }
 
   /**
-   * STORE-3: other blocks proposed in or before a final view can no longer become final. Their payloads are deleted
+   * Other blocks proposed in or before a final view can no longer become final. Their payloads are deleted
    * when the file is pruned.
    */
   #dropCandidates(epoch: Epoch, view: View): void {
@@ -380,7 +380,7 @@ export class ChainStore {
     return bytes === undefined ? undefined : Records.lightClient.decode(bytes);
   }
 
-  /** STORE-4: deletes the payload files that have only blocks below a height. */
+  /** Deletes the payload files that have only blocks below a height. */
   async prunePayloads(below: Height): Promise<void> {
     const operations: Operation[] = [];
     let last: number | undefined;

@@ -149,7 +149,7 @@ export class Archive {
       this.#uncommitted.transactions += envelopes.length;
       for (const [index, envelope] of envelopes.entries()) {
         const id = idOf(namespace, keccak256(envelope));
-        // STORE-2: if a transaction occurs twice, the first occurrence wins.
+        // If a transaction occurs twice, the first occurrence wins.
         this.#run("INSERT OR IGNORE INTO transactions VALUES (?, ?, ?, ?)", generationOf(height), id, height, index);
       }
     }
@@ -206,7 +206,7 @@ export class Archive {
     this.#commit();
   }
 
-  /** STORE-4: deletes generations whose payloads were pruned, a limited number of rows in each call. */
+  /** Deletes generations whose payloads were pruned, a limited number of rows in each call. */
   prune(below: Height): void {
     if (below === 0n) return;
     this.#begin();

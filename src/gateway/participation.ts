@@ -6,7 +6,7 @@ import type { Header } from "../protocol/Header.ts";
 import type { CommitteeId, ValidatorId } from "../protocol/scalars.ts";
 
 /**
- * GATE-4: records which members were active in an epoch. A certificate includes only enough signers for a quorum, so a
+ * Records which members were active in an epoch. A certificate includes only enough signers for a quorum, so a
  * single block does not show who was absent. Over a whole epoch, however, every active member signs or proposes at
  * least one block.
  */

@@ -30,7 +30,7 @@ const SAVE_BLOCKS = 256n;
 export interface FinalizedStateOptions {
   readonly client: L1Client;
   readonly book: AddressBook;
-  /** ETH-19: where events are kept for the next start. */
+  /** Where events are kept for the next start. */
   readonly cacheFile?: string;
   readonly logger: Pick<Logger, "warn" | "error">;
 }

@@ -12,7 +12,7 @@ export interface ReadBlock {
   readonly height: Height;
 }
 
-/** ETH-19: the contents of the file. */
+/** The contents of the file. */
 export interface CachedLogs extends ReadBlock {
   readonly logs: readonly EventLog[];
 }

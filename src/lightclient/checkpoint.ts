@@ -43,7 +43,7 @@ export interface StoredCheckpoint {
 }
 
 /**
- * LC-20: chooses the checkpoint that a block is proven against. The oldest ring entry at or above the block is best, because
+ * Chooses the checkpoint that a block is proven against. The oldest ring entry at or above the block is best, because
  * it stays the longest. The latest checkpoint is the last resort, because the next `advance` replaces it.
  */
 export function choose<T extends StoredCheckpoint>(stored: readonly T[], height: Height): T | undefined {

@@ -24,7 +24,7 @@ export const APPEND_LEAVES_MAX = 65_536;
 /** Up to this size, JavaScript numbers represent all positions exactly. */
 const TREE_SIZE_MAX = 2 ** 48;
 
-/** HLOG-1: the log holds exactly 2n - popcount(n) hashes for n leaves. */
+/** The log holds exactly 2n - popcount(n) hashes for n leaves. */
 export function logLength(size: number): number {
   checkSize(size);
   let sum = 0;
@@ -74,7 +74,7 @@ export async function root(log: HashLog, size: number): Promise<Uint8Array> {
   return fold(await frontier(log, size));
 }
 
-/** HLOG-2: the inclusion proof (RFC 9162 section 2.1.3) of leaf `index` in the tree of the first `size` leaves. */
+/** The inclusion proof (RFC 9162 section 2.1.3) of leaf `index` in the tree of the first `size` leaves. */
 export async function prove(log: HashLog, index: number, size: number): Promise<Uint8Array[]> {
   assert(index >= 0 && index < size, `leaf ${String(index)} must be below ${String(size)}`);
   const plan = siblings(index, size);

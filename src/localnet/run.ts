@@ -231,7 +231,11 @@ async function proveOneEach(scene: Scene): Promise<void> {
       [...rollup.transactions.values()].find(
         ({ heights: [height] }) => height !== undefined && height <= checkpoints.height(),
       );
-    await until(scene, `a transaction from ${rollup.name} is covered by a checkpoint on L1`, () => onL1() !== undefined);
+    await until(
+      scene,
+      `a transaction from ${rollup.name} is covered by a checkpoint on L1`,
+      () => onL1() !== undefined,
+    );
     const transaction = onL1();
     if (transaction === undefined) throw new StartError(`${rollup.name} has no transaction below a checkpoint`);
     const gas = await prover.prove(rollup, transaction);

@@ -46,8 +46,8 @@ const POLL_MS = 100;
 const L1_POLL_MS = 300;
 
 /**
- * Payloads live outside the heap but count against its initial limits. With these flags, the garbage collector runs a
- * third as often (docs/performance.md). Every command that starts a validator should use them.
+ * Payloads live outside the heap but count against its initial limits. With these flags, the garbage collector runs
+ * less often (docs/performance.md). Every command that starts a validator should use them.
  */
 const HEAP_FLAGS = ["--initial-old-space-size=256", "--max-semi-space-size=32"];
 

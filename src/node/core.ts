@@ -301,7 +301,6 @@ export class Core {
       },
       stored: (height) => {
         for (const listener of [...this.#listeners]) listener(height);
-        // STORE-4
         if (retentionHeights !== undefined && height > retentionHeights) {
           this.#guard(chain.prunePayloads(Height(height - retentionHeights)));
         }

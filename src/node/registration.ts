@@ -76,7 +76,7 @@ export function parseRegistrationFile(text: string, origin: string): Registratio
   throw new RegistrationFileError(`${origin} is not a valid registration: ${problems.join("; ")}`);
 }
 
-/** JOIN-3: L1 does not validate the network field, and an invalid one would make the validator unreachable. */
+/** L1 does not validate the network field, and an invalid one would make the validator unreachable. */
 function withProvenNetwork(file: RegistrationFile, origin: string): RegistrationFile {
   const { l1ChainId, stakeTable, operator, network } = file;
   try {

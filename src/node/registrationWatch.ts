@@ -22,7 +22,7 @@ export interface RegistrationWatchPorts {
 
 /**
  * Compares this node's keys with the validator's registration on L1. KEYS-5: the node switches to its next transport
- * key once L1 lists it. JOIN-5: any other mismatch is logged, because peers cannot connect to a validator whose network
+ * key once L1 lists it. Any other mismatch is logged, because peers cannot connect to a validator whose network
  * field is wrong.
  */
 export function watchRegistration(ports: RegistrationWatchPorts): void {

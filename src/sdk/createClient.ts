@@ -98,7 +98,7 @@ function assemble(parts: Parts): Client {
     return offerOf(namespace, data, await parts.useLease(namespace, data));
   }
 
-  /** SDK-11: the deadline includes `read`, because that may wait for a remote signer or a person. */
+  /** The deadline includes `read`, because that may wait for a remote signer or a person. */
   function submitData(read: () => Data | Promise<Data>, options: CallOptions = {}): Promise<Submission> {
     const limited = { timeoutMs: finalityTimeoutMs, ...options };
     return withDeadline(clock, "finality of the submission", limited, async (signal) =>

@@ -7,7 +7,7 @@ export interface CallOptions {
   readonly timeoutMs?: number;
 }
 
-/** SDK-11: rejects at the deadline or when the caller aborts, even if `work` is still blocked. */
+/** Rejects at the deadline or when the caller aborts, even if `work` is still blocked. */
 export async function withDeadline<T>(
   clock: Pick<Clock, "setTimer">,
   what: string,

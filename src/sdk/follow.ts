@@ -82,7 +82,7 @@ async function* pages<T extends VerifiedBlock>(
 }
 
 /**
- * SDK-9: treats an outage as if there were no new blocks, for up to `outageTimeoutMs`. A response that fails verification ends
+ * Treats an outage as if there were no new blocks, for up to `outageTimeoutMs`. A response that fails verification ends
  * the iteration immediately.
  */
 function outageTolerance<T>(
@@ -195,7 +195,7 @@ export function historyPath(
 /** Fault codes that mean that a finalization is too old to be trusted. */
 export const TOO_OLD: ReadonlySet<string> = new Set(["committee-not-trusted", "epoch-too-old"]);
 
-/** SDK-6: falls back to the latest finalization if the nearest one is too old to be trusted. */
+/** Falls back to the latest finalization if the nearest one is too old to be trusted. */
 export async function withFreshAnchor<T>(ask: (anchor: Anchor) => Promise<T>): Promise<T> {
   try {
     return await ask("nearest");

@@ -14,7 +14,7 @@ export interface Submitter extends Confirmer {
   /** How many endpoints `submit` sends a transaction to at once. */
   readonly submitTo: number;
   readonly pace: Pace;
-  /** SDK-13: the latest "busy" response for each lease. Submissions without a lease use the key 0. */
+  /** The latest "busy" response for each lease. Submissions without a lease use the key 0. */
   readonly refusals: Map<bigint, Refusal>;
 }
 
@@ -117,7 +117,7 @@ export async function enqueue(submitter: Submitter, offer: Offer, signal: AbortS
   }
 }
 
-/** SDK-13: rejects submissions locally until the backoff that an endpoint requested has passed. */
+/** Rejects submissions locally until the backoff that an endpoint requested has passed. */
 async function unlessRefused<T>({ clock, refusals }: Submitter, { use }: Offer, ask: () => Promise<T>): Promise<T> {
   const lease = use?.lease ?? 0n;
   const known = refusals.get(lease);

@@ -53,7 +53,12 @@ interface Options {
 }
 
 const { attack: chosen, seconds } = commandLine("bench hostile", "measures what attackers do to honest users")
-  .option("--attack <names>", `attacks to run, from: ${Object.keys(ATTACKS).join(", ")}`, list(attackName), Object.keys(ATTACKS))
+  .option(
+    "--attack <names>",
+    `attacks to run, from: ${Object.keys(ATTACKS).join(", ")}`,
+    list(attackName),
+    Object.keys(ATTACKS),
+  )
   .option("--seconds <n>", "how long to measure with and without each attack", positive, 8)
   .parse()
   .opts<Options>();

@@ -126,7 +126,7 @@ describe("ChainStore", () => {
     ]).toEqual([2n, 3n, 2n, undefined]);
   });
 
-  it("STORE-3: once a view is final, the losing block's payload is forgotten and the winner's is kept", async () => {
+  it("once a view is final, the losing block's payload is forgotten and the winner's is kept", async () => {
     const { chain, headers } = await filled(machine(), 1);
     const [, first = genesis] = headers;
     const history = chain.tip?.history ?? History.EMPTY;
@@ -141,7 +141,7 @@ describe("ChainStore", () => {
     expect(await chain.payload(Header.hash(later))).toBeDefined();
   });
 
-  it("STORE-4: pruning deletes the files in which every block is old, and leaves headers", async () => {
+  it("pruning deletes the files in which every block is old, and leaves headers", async () => {
     const on = machine();
     const { chain, headers } = await filled(on, 12);
     const before = on.disk.files().length;

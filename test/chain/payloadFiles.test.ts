@@ -72,7 +72,7 @@ describe("payload files", () => {
     expect(await files.read(ownerOf(8).block, place)).toBeUndefined();
   });
 
-  it("STORE-4: pruned files are deleted, and their payloads read as absent", async () => {
+  it("pruned files are deleted, and their payloads read as absent", async () => {
     const disk = new SimulatedDisk(seededRandom(1n));
     const files = await memoryPayloads(disk, 100);
     const places = [];

@@ -7,7 +7,7 @@ import { decodeAll, DecodeError, Reader } from "../../src/codec/reader.ts";
 import { Writer } from "../../src/codec/writer.ts";
 
 describe("Writer and Reader", () => {
-  it("CODEC-1: round-trips values of any size", () => {
+  it("round-trips values of any size", () => {
     const u64 = fc.bigInt({ min: 0n, max: (1n << 64n) - 1n });
     fc.assert(
       fc.property(
@@ -39,7 +39,7 @@ describe("Writer and Reader", () => {
     );
   });
 
-  it("CODEC-1: growing the buffer preserves its contents, whichever write triggers it", () => {
+  it("growing the buffer preserves its contents, whichever write triggers it", () => {
     for (let filled = 250; filled < 262; filled++) {
       const writer = new Writer().fixed(new Uint8Array(filled).fill(7), filled);
       const bytes = writer.u8(1).bool(true).u16(2).u32(3).u64(4n).finish();
@@ -57,7 +57,7 @@ describe("Writer and Reader", () => {
     expect(() => new Reader(exact).bytes(9)).toThrow(/too-long/);
   });
 
-  it("CODEC-4: returns copies, even when reading from a Buffer", () => {
+  it("returns copies, even when reading from a Buffer", () => {
     const message = Buffer.from(new Writer().fixed(Uint8Array.of(1, 2), 2).bytes(new Uint8Array(1000)).finish());
     const reader = new Reader(message);
     const [first, rest] = [reader.fixed(2), reader.bytes(1000)];

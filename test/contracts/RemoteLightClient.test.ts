@@ -42,7 +42,8 @@ import {
   DAY,
   finalize,
   LATEST,
-  revertsIn, type TestCommittee,
+  revertsIn,
+  type TestCommittee,
   type World,
   STAKE_SETTINGS,
 } from "./support/world.ts";

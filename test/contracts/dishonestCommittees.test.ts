@@ -28,7 +28,8 @@ import {
   headerNow,
   LATEST,
   possession,
-  revertsIn, type TestCommittee,
+  revertsIn,
+  type TestCommittee,
   type World,
 } from "./support/world.ts";
 

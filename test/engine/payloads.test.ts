@@ -54,7 +54,7 @@ describe("PayloadKeeper", () => {
     expect(keeper.opened(block)?.namespaces).toHaveLength(1);
   });
 
-  it("DA-10: after this node has voted, the last needed shard triggers the save, and `certify` gets the verdict", async () => {
+  it("after this node has voted, the last needed shard triggers the save, and `certify` gets the verdict", async () => {
     const { keeper, certified, chain } = await openPayloads();
     keeper.learn(header, View(4n));
     for (const seat of [0, OWN_SEAT]) keeper.takeShards(block, seat, shardsFor(dispersal, seat));
@@ -69,7 +69,7 @@ describe("PayloadKeeper", () => {
     expect(certified).toEqual([[block, "valid"]]);
   });
 
-  it("DA-10: a payload is saved only once, even by the leader", async () => {
+  it("a payload is saved only once, even by the leader", async () => {
     const { keeper, certified, chain } = await openPayloads();
     const save = vi.spyOn(chain, "savePayload");
     keeper.keepBuilt(header, View(4n), dispersal, { bytes, namespaces: [], leased: [], listed: [] });

@@ -92,7 +92,7 @@ describe("archive", () => {
     archive.close();
   });
 
-  it("STORE-2: returns the first occurrence of a duplicated transaction", async () => {
+  it("returns the first occurrence of a duplicated transaction", async () => {
     const { chain, archive } = await fill(3);
     chain.append(payloadOf(9, 2));
     await append(archive, chain, 4);
@@ -142,7 +142,7 @@ describe("archive", () => {
     archive.close();
   });
 
-  it("STORE-4: prunes only the transactions of generations whose payloads are gone", async () => {
+  it("prunes only the transactions of generations whose payloads are gone", async () => {
     const { chain, archive } = await fill(5);
     archive.prune(Height(GENERATION_HEIGHTS - 1n));
     expect(archive.placeOf(namespace, Transaction.hash(transactionOf(3)))).toBeDefined();

@@ -20,7 +20,7 @@ const ofSeat = (seat: number, epochs: readonly EpochRecord[]) =>
   participationOf(epochs, committeeOf).members.find(({ validator }) => validator === BigInt(100 + seat));
 
 describe("participation", () => {
-  it("GATE-4: counts every member that signed or proposed anything in an epoch", () => {
+  it("counts every member that signed or proposed anything in an epoch", () => {
     const chain = new Chain([first]);
     const { header, hash } = chain.next();
     const certificate = certify(Vote.finalize(header.epoch, header.viewNumber, hash), first, [0, 1, 2]);

@@ -89,7 +89,7 @@ afterAll(async () => {
 });
 
 describe("deployment", () => {
-  it("DEPLOY-1, DEPLOY-3: a network is deployed and checked, and a second run changes nothing", async () => {
+  it("DEPLOY-3: a network is deployed and checked, and a second run changes nothing", async () => {
     const local = await target("local", 31_337);
     await local.run("run", parametersOf("local"));
     const book = local.book();
@@ -131,7 +131,7 @@ describe("deployment", () => {
     expect((await sepolia.client.latestBlock()).number).toBe(0n);
   });
 
-  it("DEPLOY-4: the mainnet parameters are accepted with an existing token and a custom account", async () => {
+  it("the mainnet parameters are accepted with an existing token and a custom account", async () => {
     const mainnet = await target("mainnet", 1);
     await mainnet.run("run", parametersOf("local"));
     const { token } = mainnet.book();
@@ -145,7 +145,7 @@ describe("deployment", () => {
     expect(report).toMatch(/Leases.PRICE +50000000000000000000000000000$/m);
   });
 
-  it("DEPLOY-5: an interrupted run resumes where it stopped, even with a pending transaction", async () => {
+  it("an interrupted run resumes where it stopped, even with a pending transaction", async () => {
     const local = await target("interrupted", 31_337);
     const { provider } = local.client;
     await provider.send("evm_setAutomine", [false]);
@@ -165,7 +165,7 @@ describe("deployment", () => {
     expect(await local.run("check", parametersOf("local"))).toContain("0 differ");
   });
 
-  it("DEPLOY-6: compiler input and constructor arguments are exported for block explorers", async () => {
+  it("compiler input and constructor arguments are exported for block explorers", async () => {
     const local = await target("sources", 31_337);
     await local.run("run", parametersOf("local"));
     await local.run("sources", parametersOf("local"), ["--out", local.file("sources")]);

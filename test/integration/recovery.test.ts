@@ -35,7 +35,7 @@ describe("a network recovers", { timeout: TIMEOUT_MS }, () => {
     await network.close();
   });
 
-  it("GATE-1, GATE-2: a stopped or killed gateway delays no blocks, and catches up even without its index", async () => {
+  it("GATE-1: a stopped or killed gateway delays no blocks, and catches up even without its index", async () => {
     const { validators, layout } = network;
     const { name, apiUrl } = expectPresent(validators[0], "a validator");
     const nodeHeight = async (): Promise<bigint> => BigInt((await requestHealth(layout.nodeDir(name))).height);

@@ -119,7 +119,7 @@ afterEach(() => {
 });
 
 describe("an operator using only the CLI", () => {
-  it("JOIN-1, JOIN-3: registers a validator, and leaves no approval behind", async () => {
+  it("registers a validator, and leaves no approval behind", async () => {
     const registration = await sign(operator, "/dns4/v.example/tcp/7000");
     const send = ["register", "send", "--registration", registration];
     await expect(crema(staker, ...send)).rejects.toThrow("the registration is for");

@@ -240,7 +240,7 @@ it("LEASE-8: shows leases with their newest submitter until their last day has e
   expect(state.leases).toEqual([]);
 });
 
-describe("ETH-19: events are cached across restarts", () => {
+describe("events are cached across restarts", () => {
   const cacheFile = (): string => join(folder, "l1-events");
   const YEAR = 2_628_000;
 

@@ -13,7 +13,7 @@ const leaf = (n: number): Uint8Array => {
 const leaves = (count: number): Uint8Array[] => Array.from({ length: count }, (_, n) => leaf(n));
 
 describe("history tree", () => {
-  it("HLOG-1: the log holds exactly 2n - popcount(n) hashes, at positions without gaps or overlaps", () => {
+  it("the log holds exactly 2n - popcount(n) hashes, at positions without gaps or overlaps", () => {
     const used = new Set<number>();
     const size = 600;
     for (let level = 0; 2 ** level <= size; level++) {
@@ -24,7 +24,7 @@ describe("history tree", () => {
     expect([...used].sort((a, b) => a - b)).toEqual(Array.from({ length: 2 * size - popcount }, (_, i) => i));
   });
 
-  it("HLOG-2: root and every proof equal those of the plain tree, at every size", async () => {
+  it("root and every proof equal those of the plain tree, at every size", async () => {
     const log = memoryHashLog();
     const all = leaves(70);
     const hashes = all.map(Merkle.leafHash);
@@ -39,7 +39,7 @@ describe("history tree", () => {
     }
   });
 
-  it("HLOG-2: a proof against an older size stays available after the tree has grown", async () => {
+  it("a proof against an older size stays available after the tree has grown", async () => {
     const log = memoryHashLog();
     await HistoryTree.append(log, 0, leaves(1000));
     await fc.assert(

@@ -177,7 +177,7 @@ describe("passedOver", () => {
 });
 
 describe("hashOf", () => {
-  it("MEM-6: finds a transaction by its bytes only while it is pending", () => {
+  it("finds a transaction by its bytes only while it is pending", () => {
     const target = pool();
     const waiting = plain(1, "a");
     add(target, waiting, "x", 0);
@@ -188,7 +188,7 @@ describe("hashOf", () => {
     expect(target.byChecksum.size).toBe(0);
   });
 
-  it("MEM-6: is not fooled by a checksum collision", () => {
+  it("is not fooled by a checksum collision", () => {
     const target = pool();
     const waiting = plain(1, "a");
     add(target, waiting, "x", 0);

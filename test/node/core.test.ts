@@ -62,7 +62,7 @@ describe("a node", () => {
     expect(isolated.core.status()).toMatchObject({ epoch: 2n, validator: 4n });
   });
 
-  it("SYNC-6: without a seat follows the chain, and forwards its users' transactions", async () => {
+  it("without a seat follows the chain, and forwards its users' transactions", async () => {
     const transaction = Transaction.plain(NamespaceId(7n), Uint8Array.of(1));
     const gateway = holderOf("gateway", own);
     const taking = sourceOf("taking", ({ kind }) => {

@@ -44,7 +44,7 @@ describe("a gateway as a source of blocks", () => {
   const headers = (...heights: number[]) => heights.map((height) => node.chain.at(height).header);
   const final = (height: bigint) => node.chain.finalizations.get(height)?.certificate;
 
-  it("SYNC-6: returns final blocks, including the latest, with their finalizations", async () => {
+  it("returns final blocks, including the latest, with their finalizations", async () => {
     expect(await ask({ kind: "newest" })).toEqual({ kind: "blocks", headers: headers(5), certificate: final(5n) });
     const blocks = { kind: "blocks", headers: headers(2, 3, 4), certificate: final(4n) };
     expect(await ask({ kind: "blocks", from: Height(2n), count: 3 })).toEqual(blocks);
@@ -53,14 +53,14 @@ describe("a gateway as a source of blocks", () => {
     });
   });
 
-  it("SYNC-6: waits for the next block", async () => {
+  it("waits for the next block", async () => {
     const next = ask({ kind: "blocks", from: Height(6n), count: 1 });
     await node.finalize();
     await gateway.node.tell();
     expect(await next).toMatchObject({ kind: "blocks", headers: headers(6) });
   });
 
-  it("SYNC-6: returns payloads, and reports the missing ones", async () => {
+  it("returns payloads, and reports the missing ones", async () => {
     const [kept, pruned] = [node.chain.at(4), node.chain.at(1)];
     node.prune(2n);
     await gateway.node.tell();
@@ -71,7 +71,7 @@ describe("a gateway as a source of blocks", () => {
     });
   });
 
-  it("SYNC-6: accepts transactions as it does from its own users", async () => {
+  it("accepts transactions as it does from its own users", async () => {
     const transaction = Transaction.plain(NamespaceId(4n), Uint8Array.of(99));
     const submit = { kind: "submit", transaction } as const;
     expect(await ask(submit)).toEqual({ kind: "submitted", outcome: { kind: "accepted" } });
@@ -102,12 +102,12 @@ describe("a misbehaving gateway", () => {
       (_, response) => void response.writeHead(200, { "content-length": "9" }).write("x", () => response.destroy()),
     ],
     ["an oversized response", (_, response) => void response.end(new Uint8Array(messageBytesMax(config.limits) + 1))],
-  ])("SYNC-6: is ignored if it returns %s", async (_, listener) => {
+  ])("is ignored if it returns %s", async (_, listener) => {
     const answer = withServer(listener, (url) => sourceAt(url).ask({ kind: "newest" }, never));
     expect(await answer).toBeUndefined();
   });
 
-  it("SYNC-6: cannot redirect this node's requests", async () => {
+  it("cannot redirect this node's requests", async () => {
     let isReached = false;
     const listener: RequestListener = (_, response) => {
       isReached = true;
@@ -122,7 +122,7 @@ describe("a misbehaving gateway", () => {
     expect([answer, isReached]).toEqual([undefined, false]);
   });
 
-  it("SYNC-6: is abandoned if another source responds first, or if it is unreachable", async () => {
+  it("is abandoned if another source responds first, or if it is unreachable", async () => {
     const control = new AbortController();
     const answer = await withServer(
       () => {

@@ -46,7 +46,7 @@ describe("registration file", () => {
     expect(parse(registration)).toEqual(registration);
   });
 
-  it("JOIN-3: is rejected if its network field is invalid, even though L1 would accept it", () => {
+  it("is rejected if its network field is invalid, even though L1 would accept it", () => {
     const [key, rest] = [registration.network.slice(0, 66), registration.network.slice(194)];
     const changes = [
       { operator: OTHER },
@@ -119,18 +119,18 @@ describe("own network field", () => {
   }
   const unusable = { ...entry, network: new Uint8Array(104) };
 
-  it("JOIN-5: warns once for each network field on L1 that makes the validator unreachable", async () => {
+  it("warns once for each network field on L1 that makes the validator unreachable", async () => {
     expect((await heardWhile([undefined, unusable, unusable])).said).toEqual([
       expect.stringContaining("network field on L1"),
     ]);
     expect((await heardWhile([entry], transportOf(9))).said.length).toBe(1);
   });
 
-  it("JOIN-5: it does not warn while the field is valid, or after the validator has left", async () => {
+  it("it does not warn while the field is valid, or after the validator has left", async () => {
     expect((await heardWhile([undefined, entry, { ...unusable, status: "exited" }])).said).toEqual([]);
   });
 
-  it("JOIN-5: a node that lacks the next voting key warns once", async () => {
+  it("a node that lacks the next voting key warns once", async () => {
     const replaced = { ...entry, keyHash: keccakHash(Uint8Array.of(1)) };
     expect((await heardWhile([replaced, { ...replaced }])).said).toEqual([
       expect.stringContaining("lacks the voting key"),

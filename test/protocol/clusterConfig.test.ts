@@ -34,7 +34,7 @@ function problems(value: unknown): readonly string[] {
 }
 
 describe("ClusterConfig", () => {
-  it("CONFIG-1: names every field that is wrong", () => {
+  it("names every field that is wrong", () => {
     expect(problems(VALID)).toEqual([]);
     const wrong = problems({ ...VALID, epochLength: 0, l1Finality: { mode: "guess" }, extra: 1 });
     expect(wrong.join()).toMatch(/epochLength/);
@@ -53,7 +53,7 @@ describe("ClusterConfig", () => {
     [{ inlinePayloadBytesMax: 100_001 }, "inlinePayloadBytesMax"],
     [{ shards: [{ members: 100, shards: 157 }] }, "256 - members"],
     [{ shards: [{ members: 10, shards: 9 }] }, "at least members"],
-  ])("CONFIG-2: refuses the impossible relation %#", (change, words) => {
+  ])("refuses the impossible relation %#", (change, words) => {
     expect(problems({ ...VALID, ...change }).join()).toContain(words);
   });
 

@@ -34,7 +34,7 @@ const transactions = fc.array(
 );
 
 describe("Payload", () => {
-  it("PAYLOAD-1: decodes what it encoded, keeping the order inside each namespace", () => {
+  it("decodes what it encoded, keeping the order inside each namespace", () => {
     fc.assert(
       fc.property(transactions, (list) => {
         const payload = Payload.fromTransactions(list);
@@ -57,7 +57,7 @@ describe("Payload", () => {
     );
   });
 
-  it("PAYLOAD-3: an empty payload has no bytes, and an encoded empty list is refused", () => {
+  it("an empty payload has no bytes, and an encoded empty list is refused", () => {
     expect(Payload.encode([])).toHaveLength(0);
     expect(faultOf(raw([]))).toMatchObject({ code: "not-canonical" });
   });

@@ -45,7 +45,7 @@ describe("EIP-712", () => {
     expect(typeString(struct)).toBe(text);
   });
 
-  it("HASH-2: header hashes agree with ethers on any header", () => {
+  it("header hashes agree with ethers on any header", () => {
     fc.assert(
       fc.property(header, (value) => {
         expect(Header.hash(value)).toBe(oracle(Header.STRUCT, value));
@@ -53,7 +53,7 @@ describe("EIP-712", () => {
     );
   });
 
-  it("HASH-3: vote digests agree with ethers on any vote and domain", () => {
+  it("vote digests agree with ethers on any vote and domain", () => {
     fc.assert(
       fc.property(u64, u64, hash, hash, u64, (epoch, view, block, salt, chainId) => {
         const domain = { ...DOMAIN, chainId, salt };

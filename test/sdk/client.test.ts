@@ -103,7 +103,7 @@ describe("submission", () => {
     await expect(submission).rejects.toMatchObject({ name: "BusyError", retryAfterMs: 3_000 });
   });
 
-  it("SDK-13: sends nothing after a busy response until the requested backoff has passed", async () => {
+  it("sends nothing after a busy response until the requested backoff has passed", async () => {
     let offered = 0;
     const counting = await cluster.client({
       fetch: (url, init) => {
@@ -173,7 +173,7 @@ describe("confirmation", () => {
 });
 
 describe("a call", () => {
-  it("SDK-11: rejects on timeout or abort, no matter what it is waiting for", async () => {
+  it("rejects on timeout or abort, no matter what it is waiting for", async () => {
     const never = (): Promise<never> => new Promise(() => undefined);
     const deaf = await cluster.client({ committees: { committee: never, activeCommittee: never } });
     const { hash } = await client.enqueue(NAMESPACE, Uint8Array.of(1));
@@ -336,7 +336,7 @@ it("returns a namespace's first and latest blocks", async () => {
 describe("the height at a time", () => {
   const timeOf = (height: number): bigint => cluster.node.chain.at(height).header.timestamp;
 
-  it("SDK-14: is the last block at or before that time, within the unpruned history", async () => {
+  it("is the last block at or before that time, within the unpruned history", async () => {
     for (let i = 0; i < 24; i++) await cluster.node.finalize(i % 2 === 1);
     const heights = [timeOf(0) - 1n, timeOf(0), timeOf(1) - 1n, timeOf(1), timeOf(17) + 1n, timeOf(24) + 1_000n];
     const found = await Promise.all(heights.map((time) => client.heightAt(time)));
@@ -345,7 +345,7 @@ describe("the height at a time", () => {
     expect(await client.heightAt(timeOf(2))).toBe(5n);
   });
 
-  it("SDK-14: is not accepted from an endpoint that backdates a block", async () => {
+  it("is not accepted from an endpoint that backdates a block", async () => {
     for (let i = 0; i < 9; i++) await cluster.node.finalize();
     const timestamp = timeOf(0).toString();
     const lying = tampering(/\/blocks\//, (json) => {
@@ -370,7 +370,7 @@ it("ends an iteration without an error when it is aborted mid-request", async ()
 });
 
 describe("outages", () => {
-  it("SDK-9: following survives an outage of all endpoints, up to the outage timeout", async () => {
+  it("following survives an outage of all endpoints, up to the outage timeout", async () => {
     await cluster.node.finalize();
     let away = true;
     const asked: string[] = [];

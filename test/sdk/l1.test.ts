@@ -157,7 +157,7 @@ describe("proofs on L1", () => {
     }
   });
 
-  it("LC-20: uses the oldest ring entry at or above the block, and the latest checkpoint if the ring has none", async () => {
+  it("uses the oldest ring entry at or above the block, and the latest checkpoint if the ring has none", async () => {
     const stored = await checkpoints.checkpoints(Height(1n));
     expect(stored.filter(({ position }) => position === 64n).map(({ height }) => height)).toEqual([13n]);
     expect(

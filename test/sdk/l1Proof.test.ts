@@ -23,7 +23,7 @@ function stored(height: number, position: bigint): CheckpointOnL1 {
 }
 const sourceOf = (...all: readonly CheckpointOnL1[]): CheckpointSource => ({ checkpoints: () => Promise.resolve(all) });
 
-describe("LC-20: which checkpoint a block is proven against", () => {
+describe("which checkpoint a block is proven against", () => {
   const at = (height: bigint, position: bigint) => ({ height: Height(height), position });
 
   it("is the oldest ring entry at or above it, else the latest, else none", () => {

@@ -228,7 +228,7 @@ describe("lying and honest endpoints together", () => {
     });
   });
 
-  it("SDK-6: proves an old block with the newest finalization when its own committee is no longer trusted", async () => {
+  it("proves an old block with the newest finalization when its own committee is no longer trusted", async () => {
     const client = await cluster.client();
     const { hash } = await client.enqueue(NAMESPACE, Uint8Array.of(1));
     for (let i = 0; i < 12; i++) await cluster.node.finalize();

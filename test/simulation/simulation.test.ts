@@ -17,19 +17,15 @@ const RESUMED_SEEDS = [36n, 38n, 39n];
 const SABOTAGED_SEEDS = 200n;
 
 describe("simulation", () => {
-  it(
-    `${String(SEEDS)} seeds satisfy every invariant, and none stalls`,
-    { timeout: 120_000 },
-    async () => {
-      const seeds = Array.from({ length: SEEDS }, (_, index) => BigInt(index) + 1n);
-      for (const seed of seeds) {
-        const { violations, isStalled, blocks } = await runScenario(seed);
-        expect(violations, `seed ${String(seed)}`).toEqual([]);
-        expect(isStalled, `seed ${String(seed)} stalled`).toBe(false);
-        expect(blocks, `seed ${String(seed)}`).toBeGreaterThan(0);
-      }
-    },
-  );
+  it(`${String(SEEDS)} seeds satisfy every invariant, and none stalls`, { timeout: 120_000 }, async () => {
+    const seeds = Array.from({ length: SEEDS }, (_, index) => BigInt(index) + 1n);
+    for (const seed of seeds) {
+      const { violations, isStalled, blocks } = await runScenario(seed);
+      expect(violations, `seed ${String(seed)}`).toEqual([]);
+      expect(isStalled, `seed ${String(seed)} stalled`).toBe(false);
+      expect(blocks, `seed ${String(seed)}`).toBeGreaterThan(0);
+    }
+  });
 
   it("RESUME-2, RESUME-5, RESUME-7: all nodes end up on the chain that L1 resumed", { timeout: 60_000 }, async () => {
     for (const seed of RESUMED_SEEDS) {

@@ -80,7 +80,7 @@ describe("payloads of final blocks", () => {
     expect(await chain.payload(other)).toBeUndefined();
   });
 
-  it("STORE-4: are not requested if they are too old or empty", async () => {
+  it("are not requested if they are too old or empty", async () => {
     const source = ownerOf("a", blocks);
     const { lengths } = await fetchMissing([source], Height(4n), { retentionHeights: 1n });
     expect(lengths).toEqual([0, 0, payload.length, payload.length]);

@@ -52,9 +52,7 @@ export function addAccountOptions(command: Command): Command {
       ),
     )
     .addOption(
-      new Option("--wallet <kind>", "use a browser wallet, or a hardware wallet connected to one").choices([
-        "browser",
-      ]),
+      new Option("--wallet <kind>", "use a browser wallet, or a hardware wallet connected to one").choices(["browser"]),
     )
     .optionsGroup("Safety:")
     .option("--dry-run", "check and explain the transaction without signing it")

@@ -6,7 +6,6 @@ import { penalty, percent, when, type Token } from "../format.ts";
 import { OptionError } from "../options.ts";
 import type { Readable } from "./connection.ts";
 
-
 /** Throws if there is no such validator. */
 export async function validatorWithTerms(
   { stakes }: Readable,

@@ -17,7 +17,7 @@ import {
 } from "../votes.ts";
 import { recordOf } from "../state.ts";
 
-/** VOTE-1, VOTE-2, VOTE-4 */
+/** Buffers a vote until it completes a quorum or conflicts with another (VOTE-1, VOTE-2, VOTE-4). */
 export function onVote(draft: Draft, input: VoteReceived): void {
   const { vote: signed, from } = input;
   const { vote, signer } = signed;

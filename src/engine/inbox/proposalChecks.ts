@@ -63,7 +63,7 @@ export class ProposalChecks {
     }
   }
 
-  /** CHECK-6: forgets the proposals of older views. */
+  /** Forgets the proposals of older views. */
   enterView(epoch: Epoch, view: View): void {
     for (const [key, pending] of [...this.#pending]) {
       if (pending.epoch < epoch || (pending.epoch === epoch && pending.view < view)) this.#remove(key);

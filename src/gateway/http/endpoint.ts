@@ -69,7 +69,7 @@ function decodeBody<P extends z.ZodType, Q extends z.ZodType, B extends z.ZodTyp
   return decode(route.body, body, "body");
 }
 
-/** API-3: handlers get only values that the route's schema allows. */
+/** Handlers get only values that the route's schema allows. */
 export function decode<S extends z.ZodType>(schema: S, value: unknown, part: "path" | "query" | "body"): z.output<S> {
   const result = z.safeParse(schema, value);
   if (result.success) return result.data;

@@ -25,7 +25,7 @@ const KNOWN: Readonly<Record<string, ConstructorParameters<typeof ProblemError>>
   HPE_HEADER_OVERFLOW: ["headers-too-large", "the request headers are too large"],
 };
 
-/** API-1: converts any error to a problem. Server-side errors are logged and reported as `internal`. */
+/** Converts any error to a problem. Server-side errors are logged and reported as `internal`. */
 export function asProblem(error: unknown, logger: Logger): ProblemError {
   if (error instanceof ProblemError) return error;
   const code = error instanceof Error && "code" in error ? String(error.code) : "";

@@ -14,7 +14,7 @@ import type { Handlers } from "./routes.ts";
 import { submitHandlers } from "./submitHandlers.ts";
 import type { Waiters } from "./waiters.ts";
 
-/** API-8: the cost limit for a namespace range, in payload bytes. The first block is always included. */
+/** The cost limit for a namespace range, in payload bytes. The first block is always included. */
 export const RANGE_BYTES_MAX = 8 * 1024 * 1024;
 const PAGE_DEFAULT = 20;
 /** The maximum number of epochs scanned for one page of handovers. */

@@ -12,7 +12,7 @@ interface ProblemKind {
   readonly title: string;
 }
 
-/** API-1: every failure has one of these codes. The meaning and the status of a code never change. */
+/** Every failure has one of these codes. The meaning and the status of a code never change. */
 export const problemKinds = {
   "malformed-request": { status: 400, title: "The request is malformed" },
   "unknown-route": { status: 404, title: "There is no such route" },

@@ -299,7 +299,7 @@ function addStream(
   });
 }
 
-/** SYNC-6: serves nodes outside the committee, using the mesh's binary format. */
+/** Serves nodes outside the committee, using the mesh's binary format. */
 function addQuestions(context: Context): void {
   const { app, queries, config, clock } = context;
   const served = servedFrom(queries, clock);

@@ -51,7 +51,7 @@ export function submitHandlers(
   };
 }
 
-/** API-2: an envelope above the cluster's limit can never be in a block. */
+/** An envelope above the cluster's limit can never be in a block. */
 function checkLength(bytes: number, maximum: number): void {
   if (bytes <= maximum) return;
   throw new ProblemError(

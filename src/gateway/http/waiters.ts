@@ -29,7 +29,7 @@ export interface Awaited {
   readonly bytes: number;
 }
 
-/** API-13: requests that wait until a transaction is final. */
+/** Requests that wait until a transaction is final. */
 export interface Waiters {
   /**
    * Resolves when the transaction is final. Resolves to undefined after `WAIT_MS`, when the client has disconnected, or at once

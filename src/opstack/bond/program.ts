@@ -22,7 +22,6 @@ import { createMetrics } from "./metrics.ts";
 import { openSigningRecord, type SigningRecord } from "./signingRecord.ts";
 import { describe, measure } from "./status.ts";
 
-
 export function bondKey({ address, signingKey }: BaseWallet): BondKey {
   return {
     address: toHex(fromHex(address)),

@@ -15,7 +15,6 @@ import { createEngineProxy } from "./engineProxy.ts";
 import { NamespaceReader } from "./namespaceReader.ts";
 import { PENDING_POLL_MS, UserGateway } from "./userGateway.ts";
 
-
 /** Accepts user transactions until the signal aborts. On a sequencer, it also builds blocks from them. */
 export async function runOrdering(config: OrderingConfig, logger: Logger, signal: AbortSignal): Promise<void> {
   const { engineUrl, engineJwtFile } = config;

@@ -8,7 +8,15 @@ import type { Logger } from "../../runtime/logger.ts";
 import type { Client, Queued } from "../../sdk/client.ts";
 import { SdkError } from "../../sdk/errors.ts";
 import { hex, quantity } from "../payload.ts";
-import { CallError, INVALID_PARAMS, METHOD_NOT_FOUND, SERVER_ERROR, type Answer, type Call, type Handler } from "../proxy/jsonRpc.ts";
+import {
+  CallError,
+  INVALID_PARAMS,
+  METHOD_NOT_FOUND,
+  SERVER_ERROR,
+  type Answer,
+  type Call,
+  type Handler,
+} from "../proxy/jsonRpc.ts";
 import { isPublic } from "../proxy/publicMethods.ts";
 import { callFor, RpcRefusedError, type RpcClient } from "../rpc.ts";
 import { gasShare } from "./order.ts";

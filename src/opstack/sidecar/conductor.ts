@@ -31,7 +31,6 @@ const call = z.object({
   params: z.array(z.unknown()).max(8).default([]),
 });
 
-
 /**
  * The part of op-conductor's interface that op-node uses (`op-conductor/rpc/api.go`), and the routes for operators. Anyone who
  * can connect to this port can offer blocks, so it must have a private address.

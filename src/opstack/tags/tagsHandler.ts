@@ -3,7 +3,6 @@ import { isPublic } from "../proxy/publicMethods.ts";
 import { usesTags, withoutTags, type BlockTag } from "./blockTags.ts";
 import type { ConfirmedBlock } from "./confirmedBlock.ts";
 
-
 /** Serves `crema_confirmedBlock`, and replaces the given tags with the confirmed block in all other calls. */
 export function createTagsHandler(confirmed: Pick<ConfirmedBlock, "get">, tags: ReadonlySet<BlockTag>): Handler {
   return async (call) => {

@@ -25,7 +25,8 @@ import {
   headerNow,
   install,
   rotate,
-  revertsIn, type TestCommittee,
+  revertsIn,
+  type TestCommittee,
   type World,
 } from "../support/world.ts";
 

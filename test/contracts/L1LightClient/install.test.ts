@@ -13,7 +13,8 @@ import {
   installation,
   register,
   rotate,
-  revertsIn, type TestCommittee,
+  revertsIn,
+  type TestCommittee,
   TOKENS,
   type World,
 } from "../support/world.ts";

@@ -135,7 +135,7 @@ describe("ProposalChecks", () => {
     expect(checks.waitingFor(handover, parent)).toBeUndefined();
   });
 
-  it("CHECK-6: entering a view drops older checks, and the number of pending checks is limited", () => {
+  it("entering a view drops older checks, and the number of pending checks is limited", () => {
     const { checks, world, passed } = setUp();
     world.shards = false;
     for (let view = 1n; view <= BigInt(CHECKS_MAX); view++) checks.add(epoch, View(view), good, parent);

@@ -197,7 +197,7 @@ describe("proposals", () => {
     expect(set.sent.map(([, message]) => message.type === "proposal" && message.body.kind)).toContain("none");
   });
 
-  it("DA-10: certification starts once this node's vote has been sent", async () => {
+  it("certification starts once this node's vote has been sent", async () => {
     const { votes, keeper, clock, chain } = await setUp();
     const { header, block, payload } = proposedBlock(100);
     keeper.learn(header, View(1n));

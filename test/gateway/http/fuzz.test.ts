@@ -11,7 +11,7 @@ import { silentLogger } from "../../../src/runtime/logger.ts";
 import { Chain, config, makeCommittee } from "./chain.ts";
 import { memoryNode, type MemoryNode } from "./memoryNode.ts";
 
-/** API-7: every input gets a documented response, and never `internal`. */
+/** Every input gets a documented response, and never `internal`. */
 
 let node: MemoryNode;
 let api: Api;
@@ -60,7 +60,7 @@ async function expectAnswer(response: Response): Promise<void> {
   expect(response.status, JSON.stringify(body)).not.toBe(500);
 }
 
-it("API-7: every route responds to every path and query", async () => {
+it("every route responds to every path and query", async () => {
   const gets = Object.values(routes).filter(({ method }) => method === "GET");
   const query = fc.dictionary(
     fc.oneof(fc.constantFrom("from", "limit", "after", "changes", "atOrAbove", "anchor"), fc.string()),
@@ -86,7 +86,7 @@ it("API-7: every route responds to every path and query", async () => {
   );
 }, 60_000);
 
-it("API-7: every submission gets a response, whatever its body and media type", async () => {
+it("every submission gets a response, whatever its body and media type", async () => {
   const type = fc.constantFrom("application/json", OCTETS, "text/plain", "application/json; charset=utf-16", "x", "");
   const json = fc.oneof(
     fc.jsonValue(),
@@ -147,7 +147,7 @@ function raw(bytes: Uint8Array): Promise<string> {
   });
 }
 
-it("API-7: non-HTTP input gets a proper error, and the node keeps serving", async () => {
+it("non-HTTP input gets a proper error, and the node keeps serving", async () => {
   const text = new TextEncoder();
   const cases = [
     text.encode("GARBAGE\r\n\r\n"),

@@ -204,7 +204,7 @@ describe("client load limits", () => {
     ["on this machine", ["loopback"], [200, 429, 200]],
     ["in a trusted network", ["10.0.0.0/8", "127.0.0.0/8"], [200, 429, 200]],
     ["that is not trusted", ["10.0.0.0/8"], [200, 429, 429]],
-  ])("API-12: behind a proxy %s", async (_, proxies, statuses) => {
+  ])("behind a proxy %s", async (_, proxies, statuses) => {
     const base = await start(0, { options: { requestsPerWindow: 1, proxies } });
     const ask = async (client: string): Promise<number> =>
       (await fetch(`${base}/v1/status`, { headers: { "x-forwarded-for": client } })).status;
@@ -224,7 +224,7 @@ describe("client load limits", () => {
     await expect.poll(async () => (await fetch(`${base}/healthz`)).status, { timeout: 60_000 }).toBe(200);
   });
 
-  it("API-7: accepts base64 data of the maximum length", () => {
+  it("accepts base64 data of the maximum length", () => {
     const bytes = 8 * 1024 * 1024;
     const data = Buffer.alloc(bytes, 0xfb).toString("base64");
     expect(z.decode(Views.submission, { data, encoding: "base64" }).data).toHaveLength(bytes);

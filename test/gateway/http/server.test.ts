@@ -92,7 +92,7 @@ describe("submission", () => {
     await expectProblem(octets, 409, "duplicate-transaction");
   });
 
-  it("API-2: accepts an envelope at the cluster's limit, and rejects one byte more", async () => {
+  it("accepts an envelope at the cluster's limit, and rejects one byte more", async () => {
     const room = config.limits.transactionBytesMax - Transaction.PLAIN_OVERHEAD_BYTES;
     expect((await post(TRANSACTIONS, { data: toHex(new Uint8Array(room)) })).status).toBe(202);
     const over = post(TRANSACTIONS, { data: toHex(new Uint8Array(room + 1)) });
@@ -121,7 +121,7 @@ describe("submission", () => {
     }
   });
 
-  it("API-3: rejects malformed bodies with the location and the reason", async () => {
+  it("rejects malformed bodies with the location and the reason", async () => {
     const cases: readonly unknown[] = [
       {},
       { data: "0x0" },
@@ -213,7 +213,7 @@ describe("reading", () => {
     await expectProblem(call("/v1/blocks"), 400, "malformed-request");
   });
 
-  it("API-8: truncates a namespace range once its payloads exceed the limit", async () => {
+  it("truncates a namespace range once its payloads exceed the limit", async () => {
     for (let i = 0; i < 4; i++) {
       await post(TRANSACTIONS, { data: `0x0${String(i)}` });
       await node.finalize();
@@ -234,7 +234,7 @@ describe("reading", () => {
     expect(await sized(RANGE_BYTES_MAX * 2)).toHaveLength(1);
   });
 
-  it("API-8: skips the payload if the cached table shows that the namespace is absent", async () => {
+  it("skips the payload if the cached table shows that the namespace is absent", async () => {
     for (let i = 0; i < 4; i++) {
       await post(TRANSACTIONS, { data: `0x0${String(i)}` });
       await node.finalize();
@@ -320,7 +320,7 @@ describe("requests from other nodes", () => {
   const ask = (type: string, body: Uint8Array | string): Promise<Answer> =>
     call(QUESTIONS_PATH, { method: "POST", headers: { "content-type": type }, body });
 
-  it("SYNC-6: must use the mesh's binary format", async () => {
+  it("must use the mesh's binary format", async () => {
     const question = encodeQuestion({ kind: "newest" });
     for (const body of [new Uint8Array(0), Uint8Array.of(255), Uint8Array.from([...question, 0])]) {
       await expectProblem(ask(OCTETS, body), 400, "malformed-request");
@@ -365,7 +365,7 @@ describe("operations", () => {
     expect((await call("/healthz")).status).toBe(200);
   });
 
-  it("API-1: returns problem details for unknown routes, wrong methods and invalid URLs", async () => {
+  it("returns problem details for unknown routes, wrong methods and invalid URLs", async () => {
     await expectProblem(call("/v2/blocks"), 404, "unknown-route");
     const put = await expectProblem(call("/v1/status", { method: "PUT" }), 405, "method-not-allowed");
     expect(put.headers.get("allow")).toBe("GET");
@@ -373,7 +373,7 @@ describe("operations", () => {
     await expectProblem(call(`/v1/blocks/${"9".repeat(200)}`), 414, "uri-too-long");
   });
 
-  it("API-1: reports a node failure as `internal`, without details", async () => {
+  it("reports a node failure as `internal`, without details", async () => {
     const broken = { ...gateway.queries, status: () => Promise.reject(new Error("secret path")) };
     await api.close();
     api = await createApi({ queries: broken, config, clock: systemClock, logger: silentLogger });

@@ -62,7 +62,7 @@ async function until(holds: () => boolean): Promise<void> {
 }
 
 describe("a submission that waits", () => {
-  it("API-13: gets a proof of finality, even if it is a duplicate", async () => {
+  it("gets a proof of finality, even if it is a duplicate", async () => {
     const { node, submit, lookups } = await serve();
     const answers = [submit(), submit()];
     await until(() => lookups() >= 3);
@@ -84,7 +84,7 @@ describe("a submission that waits", () => {
     expect((await submit()).status).toBe(409);
   });
 
-  it("API-13: gets a 202 on timeout, and the transaction still becomes final", async () => {
+  it("gets a 202 on timeout, and the transaction still becomes final", async () => {
     const { node, submit, url } = await serve(hastyClock);
     const answer = await submit();
     expect(answer.status).toBe(202);
@@ -93,7 +93,7 @@ describe("a submission that waits", () => {
     expect(await (await fetch(`${url}/${awaited.hash}`)).json()).toMatchObject({ kind: "finalized" });
   });
 
-  it("API-13: stops using resources once its connection closes", async () => {
+  it("stops using resources once its connection closes", async () => {
     const { node, submit, lookups } = await serve();
     const leaving = new AbortController();
     const answer = submit(leaving.signal);
@@ -120,7 +120,7 @@ it("a client can wait for a transaction that has not been submitted yet", async 
 });
 
 describe("clients that wait for their transaction", () => {
-  it("API-13: are limited per address and in total, and free their slot on leaving", async () => {
+  it("are limited per address and in total, and free their slot on leaving", async () => {
     const node = memoryNode(new Chain([makeCommittee(1)]));
     const waiters = createWaiters(node.queries, manualClock());
     const wait = (address: string, bytes: number) => {

@@ -29,7 +29,7 @@ const P256 = Buffer.from(
   "hex",
 );
 
-describe("PURSE-4: a key in AWS KMS", () => {
+describe("a key in AWS KMS", () => {
   let kms: KmsServer;
   beforeEach(async () => {
     vi.stubEnv("AWS_ACCESS_KEY_ID", CREDENTIALS.id);
@@ -125,7 +125,7 @@ describe("PURSE-4: a key in AWS KMS", () => {
   });
 });
 
-describe("PURSE-4: signatures in DER", () => {
+describe("signatures in DER", () => {
   it('the published signature of key 1 over SHA-256 of "Satoshi Nakamoto", with either s', () => {
     const r = "934b1ea10a4b3c1757e2b0c017d0b6143ce3c9a7e6a4a49860d7a6ab210ee3d8";
     const s = "2442ce9d2b916064108014783e923ec36b49743e2ffa1c4496f01a512aafd9e5";

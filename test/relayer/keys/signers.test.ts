@@ -29,7 +29,7 @@ describe("keys", () => {
     return path;
   };
 
-  it("PURSE-1: a key given as text signs the requested transaction", async () => {
+  it("a key given as text signs the requested transaction", async () => {
     const signer = signerFromKey(`${WALLET.privateKey}\n`, "test");
     const signed = Transaction.from(await signer.sign(UNSIGNED));
     const rest = { nonce: UNSIGNED.nonce, data: UNSIGNED.data, gasLimit: UNSIGNED.gasLimit, chainId: UNSIGNED.chainId };
@@ -37,18 +37,18 @@ describe("keys", () => {
     expect(signed.to?.toLowerCase()).toBe(UNSIGNED.to);
   });
 
-  it("PURSE-1: an invalid key is refused without being shown", () => {
+  it("an invalid key is refused without being shown", () => {
     expect(() => signerFromKey("0x1234secret", "CREMA_RELAYER_KEY")).toThrow(
       /^CREMA_RELAYER_KEY does not contain a 0x-prefixed 32-byte private key$/,
     );
   });
 
-  it("PURSE-1: a file that others can read is refused", () => {
+  it("a file that others can read is refused", () => {
     expect(() => readSecretFile(secret("key", WALLET.privateKey, 0o644))).toThrow(/can be read by others/);
     expect(readSecretFile(secret("key", WALLET.privateKey))).toBe(WALLET.privateKey);
   });
 
-  it("PURSE-2: an encrypted keystore opens with its password only", async () => {
+  it("an encrypted keystore opens with its password only", async () => {
     const json = await WALLET.encrypt("correct", undefined);
     const keystore = secret("keystore.json", json);
     const signer = await signerFromKeystore(keystore, secret("password", "correct\n"));
@@ -62,14 +62,14 @@ describe("keys", () => {
     ["text", "not json"],
     ["other JSON", "{}"],
     ["a keystore without its cipher", '{"version":3,"crypto":{}}'],
-  ])("PURSE-2: %s is not a keystore", async (_title, content) => {
+  ])("%s is not a keystore", async (_title, content) => {
     const password = secret("password", "correct");
     const failed = await signerFromKeystore(secret("k.json", content), password).catch((error: unknown) => error);
     expect(failed).toBeInstanceOf(KeyError);
     expect(String(failed)).toMatch(/cannot be opened: not a keystore/);
   });
 
-  it("PURSE-2: a keystore or password that is missing, or that others can read, is refused", async () => {
+  it("a keystore or password that is missing, or that others can read, is refused", async () => {
     const password = secret("password", "correct");
     await expect(signerFromKeystore(join(folder.path, "none"), password)).rejects.toThrow(/cannot be read/);
     await expect(signerFromKeystore(secret("k.json", "{}", 0o640), password)).rejects.toThrow(/read by others/);
@@ -133,7 +133,7 @@ async function startSigner(tamper: (transaction: Transaction) => void = () => un
   return { url: `http://127.0.0.1:${String(address.port)}/path`, asked, faults, close };
 }
 
-describe("PURSE-3: a remote signer over eth_signTransaction", () => {
+describe("KEY-2: a remote signer over eth_signTransaction", () => {
   let server: RemoteSigner;
   afterEach(() => {
     server.close();

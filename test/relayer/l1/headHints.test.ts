@@ -10,7 +10,7 @@ import { startAnvil } from "../support/anvil.ts";
 import { manualClock } from "../../support/manualClock.ts";
 import { until } from "../support/world.ts";
 
-describe("EP-5: WebSocket endpoints wake the relayer", () => {
+describe("WebSocket endpoints wake the relayer", () => {
   let hints: HeadHints | undefined;
   let server: WebSocketServer;
   let sockets: WebSocket[];

@@ -66,7 +66,7 @@ describe("TX-3: reading a transaction's receipt", () => {
   });
 });
 
-it("TX-14: nonce, safe and finalized block are read once for each new block", async () => {
+it("nonce, safe and finalized block are read once for each new block", async () => {
   const endpoint = await l1.endpoint((method) =>
     method === "eth_getTransactionCount" ? { result: "0x3" } : undefined,
   );

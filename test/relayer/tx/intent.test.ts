@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 
 import { intentId } from "../../../relayer/tx/intent.ts";
 
-describe("JOB-2: the same call has the same id everywhere", () => {
+describe("the same call has the same id everywhere", () => {
   const id = (chain: bigint, label: string, to: string, data: string) => intentId(chain, label, to, data);
   it("the id ignores the case of hex digits", () => {
     expect(id(1n, "advance-1", "0xAB", "0xCD")).toBe(id(1n, "advance-1", "0xab", "0xcd"));

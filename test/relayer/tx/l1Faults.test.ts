@@ -223,7 +223,7 @@ describe("faults of a real L1 node", () => {
     expect([kindOf("a"), await minedCount()]).toEqual(["mined", 1]);
   });
 
-  it("TX-12: reads receipts only when they may have changed", async () => {
+  it("reads receipts only when they may have changed", async () => {
     let read = 0;
     const chain = withOverrides(world.chain, {
       receipts: (hashes, head) => {

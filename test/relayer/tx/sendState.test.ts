@@ -147,7 +147,7 @@ describe("TX-3: the next step of a nonce", () => {
     expect(step(slot(), view({ unreadable }), QUIET, NOW, said("accepted", 25_000))).toEqual({ kind: "rebroadcast" });
   });
 
-  it("TX-12: rereads a recent receipt at every block, and an older one when it becomes safe or final", () => {
+  it("rereads a recent receipt at every block, and an older one when it becomes safe or final", () => {
     const seen = slot({ status: "mined", mined: mined("first") });
     const isRead = (headNumber: number, isNewHead: boolean, safeNumber = 90): boolean =>
       needsReceipts(seen, view({ latestNonce: 6, headNumber, safeNumber }), isNewHead);

@@ -109,7 +109,7 @@ describe("the transaction manager against a real L1 node", () => {
     expect(world.manager.status(world.intent("a").id)).toMatchObject({ kind: "mined", hash: first?.hash });
   });
 
-  it("TX-9: gas is estimated once: a replacement keeps the first limit (op 4830)", async () => {
+  it("gas is estimated once: a replacement keeps the first limit (op 4830)", async () => {
     await world.manager.offer(world.intent("a"));
     await world.manager.tick();
     world.clock.advance(LIMITS.times.bumpAfterMs);
