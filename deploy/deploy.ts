@@ -1,27 +1,17 @@
-/**
- * Deploys the contracts of a network, and checks a deployment.
- *
- *   npm run deploy -- --parameters deploy/parameters/local.json5 --cluster cluster.json --address-book addresses.json
- *   npm run deploy -- check --parameters … --cluster … --address-book …
- *   npm run deploy -- remote --parameters … --cluster … --address-book … --chain-id 10 --remote-book optimism.json
- *   npm run deploy -- check-remote --parameters … --cluster … --address-book … --remote-book optimism.json
- *   npm run deploy -- sources --parameters … --cluster … --address-book … [--remote-book optimism.json] --out sources
- */
+/** Deploys the contracts of a network, and checks a deployment. See docs/operating/deploying.md. */
 import { existsSync, writeFileSync } from "node:fs";
 
 import { Command, Option } from "commander";
 import { parseEther, type Signer } from "ethers";
 
-import { L1_PATIENCE_MS, openWallet } from "../src/cli/account.ts";
+import { connectTo, openWallet } from "../src/cli/account.ts";
 import { describeError } from "../src/cli/failure.ts";
 import { httpUrl, l1Address, wholeNumber } from "../src/cli/options.ts";
 import { busy, print } from "../src/cli/terminal.ts";
 import { readAddressBook, readRemoteBook } from "../src/l1/addressBook.ts";
 import { developmentTokenAt } from "../src/l1/contracts.ts";
-import { createL1Client, type L1Client } from "../src/l1/l1Client.ts";
+import type { L1Client } from "../src/l1/l1Client.ts";
 import { readClusterFile } from "../src/node/clusterFile.ts";
-import { systemClock } from "../src/runtime/clock.ts";
-import { silentLogger } from "../src/runtime/logger.ts";
 import { fromHex, toHex } from "../src/codec/hex.ts";
 import { checkNetwork, checkRemote, type Finding } from "./check.ts";
 import { constructions, remoteConstructions, type Settings } from "./constructions.ts";
@@ -54,7 +44,6 @@ interface MintOptions extends DeployOptions {
   readonly amount: bigint;
 }
 
-const L1_TIMEOUT_MS = 30_000;
 /** The address of the `L1Block` predeploy on every OP Stack chain. */
 const OP_STACK_L1_BLOCK = "0x4200000000000000000000000000000000000015";
 
@@ -164,15 +153,7 @@ function withL1({ l1Url }: L1Options, { cluster }: Settings, work: (client: L1Cl
 }
 
 async function withChain(url: string, chainId: bigint, work: (client: L1Client) => Promise<void>): Promise<void> {
-  const client = createL1Client({
-    urls: [url],
-    chainId,
-    finality: { kind: "tag" },
-    timeoutMs: L1_TIMEOUT_MS,
-    patienceMs: L1_PATIENCE_MS,
-    clock: systemClock,
-    logger: silentLogger,
-  });
+  const client = connectTo(url, chainId);
   try {
     await busy("Waiting for the chain", work(client), {});
   } finally {

@@ -8,12 +8,29 @@ import {
 } from "ethers";
 
 import { ConfigError } from "../config/configTable.ts";
+import { createL1Client, type L1Client } from "../l1/l1Client.ts";
+import { systemClock } from "../runtime/clock.ts";
+import { silentLogger } from "../runtime/logger.ts";
 import { readPasswordFile } from "../signer/keystore.ts";
 import { nodeFileSystem } from "../storage/nodeFileSystem.ts";
 import { describeRevert, parseRevert } from "./revert.ts";
 
 /** How long a command keeps retrying a request while the endpoint is rate-limiting it. */
-export const L1_PATIENCE_MS = 120_000;
+const L1_PATIENCE_MS = 120_000;
+const L1_TIMEOUT_MS = 30_000;
+
+/** Connects a command to one endpoint. The caller closes the client. */
+export function connectTo(url: string, chainId: bigint): L1Client {
+  return createL1Client({
+    urls: [url],
+    chainId,
+    finality: { kind: "tag" },
+    timeoutMs: L1_TIMEOUT_MS,
+    patienceMs: L1_PATIENCE_MS,
+    clock: systemClock,
+    logger: silentLogger,
+  });
+}
 
 /** Reads a private key, or an encrypted keystore. */
 export async function openWallet(keyFile: string, passwordFile?: string): Promise<BaseWallet> {

@@ -5,18 +5,14 @@ import type { Hex } from "../../codec/hex.ts";
 import { readAddressBook, type AddressBook } from "../../l1/addressBook.ts";
 import { requireGenuineContracts } from "../../l1/contractCheck.ts";
 import { developmentTokenAt, stakeTableAt, type DevelopmentToken, type StakeTable } from "../../l1/contracts.ts";
-import { createL1Client, type L1Client } from "../../l1/l1Client.ts";
+import type { L1Client } from "../../l1/l1Client.ts";
 import { staking } from "../../l1/staking.ts";
-import { systemClock } from "../../runtime/clock.ts";
-import { silentLogger } from "../../runtime/logger.ts";
-import { L1_PATIENCE_MS, openWallet } from "../account.ts";
+import { connectTo, openWallet } from "../account.ts";
 import type { BrowserWallet } from "../browserWallet/browserWallet.ts";
 import { createToken, type Token } from "../format.ts";
 import { httpUrl, l1Address, OptionError } from "../options.ts";
 import { addJsonOption, type ReportOptions } from "../report.ts";
 import { busy, printNotice } from "../terminal.ts";
-
-const L1_TIMEOUT_MS = 30_000;
 
 /** Options of every command that reads L1. */
 export interface L1Options extends ReportOptions {
@@ -134,15 +130,7 @@ async function connected<T>(
   work: (client: L1Client, book: AddressBook) => Promise<T>,
 ): Promise<T> {
   const book = readAddressBook(addressBook);
-  const client = createL1Client({
-    urls: [l1Url],
-    chainId: BigInt(book.chainId),
-    finality: { kind: "tag" },
-    timeoutMs: L1_TIMEOUT_MS,
-    patienceMs: L1_PATIENCE_MS,
-    clock: systemClock,
-    logger: silentLogger,
-  });
+  const client = connectTo(l1Url, BigInt(book.chainId));
   try {
     return await work(client, book);
   } finally {
