@@ -65,7 +65,7 @@ export interface Notice {
   readonly detail: string | null;
 }
 
-/** Runs up to `count` seeds, starting at `first`, until one exposes the planted fault `name`. */
+/** Runs up to `count` seeds, starting at `first`, until one exposes the injected fault `name`. */
 export async function firstNotice(name: string, first: bigint, count: bigint): Promise<Notice> {
   const rule = BROKEN_RULES[name];
   const run = rule === undefined ? runScenario : (await scenarioWithout(name)).runScenario;
