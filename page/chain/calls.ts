@@ -3,6 +3,7 @@ import { getAddress, isCallException, Signature, TypedDataEncoder, type Transact
 import { allowanceOf, approvalOf, permitFor, type Spending } from "../../src/l1/allowance.ts";
 import { checksumOf, type Checksum } from "../../src/l1/checksum.ts";
 import { ForeignContractsError, requireGenuineContracts, type GenuineCode } from "../../src/l1/genuineContracts.ts";
+import { SLIPPAGE } from "../../src/l1/stakeRules.ts";
 import { sharesFor } from "../../src/l1/staking.ts";
 import { sleep, systemClock } from "../../src/runtime/clock.ts";
 import { stakeTableAbi } from "./contracts.ts";
@@ -18,8 +19,6 @@ export interface Call {
   readonly data: string;
 }
 
-/** Slippage tolerance as a divisor: the share price may rise by 0.1% before the transaction is mined. */
-const SLIPPAGE = 1_000n;
 const POLL_MS = 1_000;
 const EARLY_MS_MAX = 15_000;
 const MINED_MS_MAX = 10 * 60_000;

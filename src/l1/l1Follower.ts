@@ -17,7 +17,7 @@ import {
 } from "./stakeTableFold.ts";
 
 /** The maximum number of older block hashes that can be cached, or waiting to be fetched. */
-export const WANTED_MAX = 256;
+const WANTED_MAX = 256;
 
 export interface L1FollowerOptions extends FinalizedStateOptions {
   readonly decodeNetwork: NetworkDecoder;
@@ -167,7 +167,7 @@ export class L1Follower implements L1View {
         cancel();
         resolve();
       };
-      // While L1 is down, wanted blocks stay wanted, and skipping the pause would turn this into a busy loop.
+      // While L1 is down, requested blocks stay pending, and skipping the pause would turn this into a busy loop.
       if (this.#reachable && this.#wanted.size > 0) this.#wake();
     });
   }

@@ -12,13 +12,13 @@ export interface ReadBlock {
   readonly height: Height;
 }
 
-/** ETH-19: the contents of the file. */
+/** The contents of the file. */
 export interface CachedLogs extends ReadBlock {
   readonly logs: readonly EventLog[];
 }
 
 /** The maximum cache size, enough for years of events. Beyond it, events are read from L1 again. */
-export const CACHE_BYTES_MAX = 64 * 1024 * 1024;
+const CACHE_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Undefined if the file is missing, damaged, or belongs to other contracts. */
 export async function loadLogs(file: string, contracts: string): Promise<CachedLogs | undefined> {

@@ -15,7 +15,7 @@ import { createReport, type Report } from "./report.ts";
 import { runSwaps } from "./swaps/demo.ts";
 import { MARKET_EPOCH_BLOCKS, openMarket, type Market } from "./swaps/market.ts";
 import { createScene, addValidator, killAndRestart, NAMESPACES, summarize, until, type Scene } from "./scenario.ts";
-import { describeFirstSteps, payRewards, welcomeVisitors } from "./visitors.ts";
+import { describeFirstSteps, payRewards, prepareStakingDemo } from "./visitors.ts";
 
 /** The run was interrupted by a signal. */
 class Interrupted extends Error {
@@ -208,7 +208,7 @@ async function runInteractively(scene: Scene, market: Market | undefined): Promi
   if (geth === undefined) {
     progress.note(describeFirstSteps(network));
     await attempt(async () => {
-      await welcomeVisitors(network, unbondingSeconds);
+      await prepareStakingDemo(network, unbondingSeconds);
       const seconds = await stakeTableAt(network.book.stakeTable, network.l1.provider).UNBONDING();
       progress.note(`Unstaking takes ${String(seconds)} seconds here, and validators get rewards every few seconds.`);
     });
@@ -231,7 +231,11 @@ async function proveOneEach(scene: Scene): Promise<void> {
       [...rollup.transactions.values()].find(
         ({ heights: [height] }) => height !== undefined && height <= checkpoints.height(),
       );
-    await until(scene, `a transaction of ${rollup.name} is below a checkpoint on L1`, () => onL1() !== undefined);
+    await until(
+      scene,
+      `a transaction from ${rollup.name} is covered by a checkpoint on L1`,
+      () => onL1() !== undefined,
+    );
     const transaction = onL1();
     if (transaction === undefined) throw new StartError(`${rollup.name} has no transaction below a checkpoint`);
     const gas = await prover.prove(rollup, transaction);

@@ -58,7 +58,7 @@ To try in another terminal, in this directory:
  * Prepares the staking demo by funding the development wallet and shortening the unbonding period. An earlier run may have
  * done either, so this looks at L1.
  */
-export async function welcomeVisitors({ book, l1 }: Network, unbondingSeconds?: number): Promise<void> {
+export async function prepareStakingDemo({ book, l1 }: Network, unbondingSeconds?: number): Promise<void> {
   const { provider } = l1;
   const token = developmentTokenAt(book.token, await provider.getSigner(0));
   if ((await token.balanceOf(VISITOR.address)) === 0n) await mined(token.mint(VISITOR.address, VISITOR_TOKENS));

@@ -1,3 +1,4 @@
+import type { Problem } from "../api/views.ts";
 import type { Hash } from "../crypto/hash.ts";
 import type { ConfirmationFault } from "../lightclient/confirmation.ts";
 import type { CommitteeId, Epoch, Height } from "../protocol/scalars.ts";
@@ -24,13 +25,7 @@ export class EndpointsError extends SdkError {
   }
 }
 
-export interface Problem {
-  readonly status: number;
-  readonly code: string;
-  readonly detail: string;
-}
-
-/** An endpoint rejected the request; `code` is one of the API's problem codes (`docs`, `/openapi.json`). */
+/** An endpoint rejected the request; `code` is one of the API's problem codes (see `/openapi.json`). */
 export class ProblemError extends SdkError {
   override readonly name = "ProblemError";
   readonly endpoint: string;

@@ -127,7 +127,7 @@ describe("ETH-6: a block that was considered final", () => {
     expect([state.stake.committees.length, state.block?.hash]).toEqual([1, l1.hashAt(l1.head)]);
   });
 
-  it("disappears with its chain: a restarted development chain is read from the beginning", async () => {
+  it("is discarded if a development chain restarts, which is then read from the beginning", async () => {
     begin();
     l1.mine(1_000);
     const file = join(folder, "l1-events");
@@ -240,7 +240,7 @@ it("LEASE-8: shows leases with their newest submitter until their last day has e
   expect(state.leases).toEqual([]);
 });
 
-describe("ETH-19: events are cached across restarts", () => {
+describe("events are cached across restarts", () => {
   const cacheFile = (): string => join(folder, "l1-events");
   const YEAR = 2_628_000;
 

@@ -8,7 +8,7 @@ import * as Header from "../../src/protocol/Header.ts";
 import { CommitteeId, Epoch, Height } from "../../src/protocol/scalars.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import { isolatedCore, stopAll } from "../engine/support/isolatedCore.ts";
-import { manualClock } from "../engine/support/manualClock.ts";
+import { manualClock } from "../support/manualClock.ts";
 import { chainOf, finalize } from "../engine/support/signedChain.ts";
 
 afterEach(stopAll);

@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 
 import { ProblemError } from "../../src/sdk/errors.ts";
 import { BACKOFF_MS_MAX, CALM_MS, GROWTH_MS, SubmissionWindow } from "../../src/sdk/window.ts";
-import { manualClock } from "../engine/support/manualClock.ts";
+import { manualClock } from "../support/manualClock.ts";
 
 const RETRY_AFTER_MS = 1_000;
 
@@ -32,7 +32,7 @@ function setUp() {
     },
     answer: async (name: string, code?: string, retryAfterMs = RETRY_AFTER_MS) => {
       if (code === undefined) sent.get(name)?.resolve();
-      else sent.get(name)?.reject(new ProblemError("", { status: 429, code, detail: "" }, {}, retryAfterMs));
+      else sent.get(name)?.reject(new ProblemError("", { type: "", title: "", status: 429, code, detail: "", values: {} }, {}, retryAfterMs));
       await setImmediate();
     },
     advance: async (ms: number) => {

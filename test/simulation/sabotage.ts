@@ -51,12 +51,12 @@ const recordless: Sabotage = (world) => {
 };
 
 /** Sabotages of the core's environment, by name. */
-export const SURROUNDINGS: Readonly<Record<string, Sabotage>> = { journal, sync, checksum, finality };
+const SURROUNDINGS: Readonly<Record<string, Sabotage>> = { journal, sync, checksum, finality };
 
 /** All names that `npm run simulate -- --sabotage <name>` accepts. */
 export const SABOTAGES: readonly string[] = [...Object.keys(SURROUNDINGS), ...Object.keys(BROKEN_RULES)];
 
-/** The first seed that exposes a planted fault, and how it showed. */
+/** The first seed that exposes an injected fault, and the violation that it caused. */
 export interface Notice {
   readonly sabotage: string;
   /** Null if none of the seeds did. */
@@ -65,7 +65,7 @@ export interface Notice {
   readonly detail: string | null;
 }
 
-/** Runs up to `count` seeds, starting at `first`, until one exposes the planted fault `name`. */
+/** Runs up to `count` seeds, starting at `first`, until one exposes the injected fault `name`. */
 export async function firstNotice(name: string, first: bigint, count: bigint): Promise<Notice> {
   const rule = BROKEN_RULES[name];
   const run = rule === undefined ? runScenario : (await scenarioWithout(name)).runScenario;

@@ -8,7 +8,7 @@ import * as Header from "../../../src/protocol/Header.ts";
 import { CommitteeId, Epoch, Height, View } from "../../../src/protocol/scalars.ts";
 import { quickConfig } from "../../simulation/world.ts";
 import { fixedL1 } from "../support/fixedL1.ts";
-import { manualClock, type ManualClock } from "../support/manualClock.ts";
+import { manualClock, type ManualClock } from "../../support/manualClock.ts";
 
 const config = quickConfig({ genesisTimeMs: 1_700_000_000_000, maxClockDriftMs: 400, maxAnchorLag: 3 });
 const genesis = Genesis.header(config);
@@ -135,7 +135,7 @@ describe("ProposalChecks", () => {
     expect(checks.waitingFor(handover, parent)).toBeUndefined();
   });
 
-  it("CHECK-6: entering a view drops older checks, and the number of pending checks is limited", () => {
+  it("entering a view drops older checks, and the number of pending checks is limited", () => {
     const { checks, world, passed } = setUp();
     world.shards = false;
     for (let view = 1n; view <= BigInt(CHECKS_MAX); view++) checks.add(epoch, View(view), good, parent);

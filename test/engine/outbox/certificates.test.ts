@@ -9,7 +9,7 @@ import * as History from "../../../src/protocol/History.ts";
 import { GENESIS_HEIGHT, View } from "../../../src/protocol/scalars.ts";
 import * as Vote from "../../../src/protocol/Vote.ts";
 import { committee, config, epoch, membersFrom, peerOf } from "../support/fourMembers.ts";
-import { manualClock } from "../support/manualClock.ts";
+import { manualClock } from "../../support/manualClock.ts";
 import { certify } from "../support/signedChain.ts";
 
 const genesis = Genesis.header(config);

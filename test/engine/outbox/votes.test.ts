@@ -135,7 +135,7 @@ describe("Votes", () => {
     expect(sent).toHaveLength(OTHERS.length);
   });
 
-  it("BOUND: limits the number of votes waiting for the signer", async () => {
+  it("limits the number of votes waiting for the signer", async () => {
     const { votes, signed } = await setUp();
     for (let view = 1; view <= SIGNING_MAX + 1; view++) votes.sign(nullify(BigInt(view)));
     await votes.settled();
@@ -184,7 +184,7 @@ describe("proposals", () => {
     expect(set.sent.map(([, message]) => message.type === "proposal" && message.body.kind)).toContain("none");
   });
 
-  it("DA-10: certification starts once this node's vote has been sent", async () => {
+  it("certification starts once this node's vote has been sent", async () => {
     const { votes, keeper, clock, chain } = await setUp();
     const { header, block, payload } = proposedBlock(100);
     keeper.learn(header, View(1n));

@@ -16,7 +16,7 @@ import { systemClock } from "../../../src/runtime/clock.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
 import { CHAIN_ID, startAnvil, type Anvil } from "./anvil.ts";
 import { temporaryFolder } from "./backends.ts";
-import { manualClock, type ManualClock } from "./manualClock.ts";
+import { manualClock, type ManualClock } from "../../support/manualClock.ts";
 
 const GWEI = 1_000_000_000n;
 export const TARGET = "0x00000000000000000000000000000000000000aa";
@@ -38,7 +38,7 @@ export const LIMITS: TxLimits = {
   retryAfterMs: 1_000,
 };
 
-/** One key, one L1 node that mines when told to, and a transaction manager that ticks when told to. */
+/** One key, with a manually mined L1 and a manually ticked transaction manager. */
 export interface TxWorld {
   readonly anvil: Anvil;
   readonly clock: ManualClock;

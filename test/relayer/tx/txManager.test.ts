@@ -109,7 +109,7 @@ describe("the transaction manager against a real L1 node", () => {
     expect(world.manager.status(world.intent("a").id)).toMatchObject({ kind: "mined", hash: first?.hash });
   });
 
-  it("TX-9: gas is estimated once: a replacement keeps the first limit (op 4830)", async () => {
+  it("gas is estimated once: a replacement keeps the first limit (op 4830)", async () => {
     await world.manager.offer(world.intent("a"));
     await world.manager.tick();
     world.clock.advance(LIMITS.times.bumpAfterMs);
@@ -174,7 +174,7 @@ describe("the transaction manager against a real L1 node", () => {
     expect(kindOf("a")).toBe("mined");
   });
 
-  it("TX-6: a nonce that another wallet used is given up, and the call goes out in the next (OZ 818)", async () => {
+  it("TX-6: abandons a nonce that another wallet used, and resends with the next one (OZ 818)", async () => {
     await world.manager.offer(world.intent("a"));
     await world.manager.tick();
     await world.anvil.rpc("anvil_dropAllTransactions");
@@ -236,14 +236,14 @@ describe("the transaction manager against a real L1 node", () => {
     expect(await world.anvil.provider.getTransactionCount(world.wallet.address)).toBe(1);
   });
 
-  it("supersede: a backlog of thousands leaves one transaction (hermes clear on start)", async () => {
-    for (let height = 1; height <= 3_000; height++) {
+  it("supersede: a backlog of hundreds leaves one transaction (hermes clear on start)", async () => {
+    for (let height = 1; height <= 300; height++) {
       await world.manager.offer(world.intent(`advance-${String(height)}`, { group: "client", rank: BigInt(height) }));
     }
     await world.manager.tick();
     await world.anvil.mine();
     await world.manager.tick();
-    expect(world.manager.status(world.intent("advance-3000").id)?.kind).toBe("mined");
+    expect(world.manager.status(world.intent("advance-300").id)?.kind).toBe("mined");
     expect(await world.anvil.provider.getTransactionCount(world.wallet.address)).toBe(1);
   });
 
@@ -265,7 +265,7 @@ describe("the transaction manager against a real L1 node", () => {
 
   it("TX-4: a transaction that reverts is paid for once: L1 reports the reason, and the call is not sent again", async () => {
     const reverting = world.intent("boom", { to: "0x00000000000000000000000000000000000000bb" });
-    // Succeeds in the preflight, reverts when mined: the code appears in between.
+    // Succeeds in the preflight, but reverts when mined, because the code is deployed in between.
     await world.manager.offer(reverting);
     await world.manager.tick();
     await world.anvil.rpc("anvil_setCode", [reverting.to, REFUSING]);

@@ -8,7 +8,7 @@ const DAY_MS = 86_400_000;
 const GWEI = 1_000_000_000n;
 
 /** Incidents that have hit other relayers or can happen on any L1. docs/relayer-faults.md lists them. */
-describe("incidents, against a real L1 node", () => {
+describe("faults of a real L1 node", () => {
   let world: TxWorld;
   beforeEach(async () => {
     world = await createTxWorld();
@@ -223,7 +223,7 @@ describe("incidents, against a real L1 node", () => {
     expect([kindOf("a"), await minedCount()]).toEqual(["mined", 1]);
   });
 
-  it("TX-12: reads receipts only when they may have changed", async () => {
+  it("reads receipts only when they may have changed", async () => {
     let read = 0;
     const chain = withOverrides(world.chain, {
       receipts: (hashes, head) => {
@@ -241,7 +241,7 @@ describe("incidents, against a real L1 node", () => {
     expect([kindOf("a"), read]).toEqual(["mined", 1]);
   });
 
-  it("TX-13: an L1 node that syncs from its first block shows every nonce as free: nothing is signed", async () => {
+  it("TX-13: signs nothing while a resyncing L1 node reports used nonces as free", async () => {
     let isSyncing = false;
     const chain = withOverrides(world.chain, {
       status: async (address) => {
