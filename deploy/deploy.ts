@@ -13,11 +13,14 @@ import { developmentTokenAt } from "../src/l1/contracts.ts";
 import type { L1Client } from "../src/l1/l1Client.ts";
 import { readClusterFile } from "../src/node/clusterFile.ts";
 import { fromHex, toHex } from "../src/codec/hex.ts";
+import { sleep, systemClock } from "../src/runtime/clock.ts";
 import { checkNetwork, checkRemote, type Finding } from "./check.ts";
 import { constructions, remoteConstructions, type Settings } from "./constructions.ts";
 import { deployNetwork, deployRemote, DeploymentError } from "./deployment.ts";
 import { readParameters } from "./parameters.ts";
 import { writeSources } from "./sources.ts";
+
+const POLL_MS = 500;
 
 interface Options {
   readonly parameters: string;
@@ -127,6 +130,8 @@ async function mint({ recipient, amount, ...options }: MintOptions): Promise<voi
       recipient,
       parseEther(String(amount)),
     );
+    // If `wait` has to poll, ethers may leave a request in flight, and crashes the process when the client closes.
+    while ((await client.provider.getTransactionCount(sent.from)) <= sent.nonce) await sleep(systemClock, POLL_MS);
     await sent.wait();
     print(`minted ${String(amount)} tokens for ${recipient}`);
   });
