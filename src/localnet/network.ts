@@ -63,7 +63,7 @@ export interface LocalNetwork {
   /** Creates a client that trusts only L1 and uses all current validators, starting with the one at index `first`. */
   client(
     first: number,
-    options?: Pick<ClientOptions, "limits" | "leases"> & Partial<Pick<ClientOptions, "bls">>,
+    options?: Pick<ClientOptions, "limits" | "leases"> & Partial<Pick<ClientOptions, "bls" | "endpoints">>,
   ): Promise<Client>;
 }
 

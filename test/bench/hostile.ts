@@ -2,7 +2,8 @@
  * Measures how attacks on real validator processes affect honest users. The attacker is a separate process with the
  * lowest priority. It first attacks a sink, which gives a baseline that includes its own CPU use, and then the network.
  *
- * Users submit small transactions at a steady rate, through every gateway that is not under attack. A dishonest member
+ * Users submit small transactions at a steady rate, through every gateway that is not under attack. If a gateway is
+ * flooded, `p99Flooded` is then measured for users who have no other. A dishonest member
  * replaces its validator, which is therefore silent during the baseline. Latency runs from submission to verified
  * finality.
  */
@@ -176,6 +177,11 @@ function gatewayFaults(validators: readonly LocalValidator[]): number {
   return faults.flat().filter((fault) => fault !== null).length;
 }
 
+/** A client that knows only the attacked gateway. */
+function alone(network: LocalNetwork): Promise<Client> {
+  return network.client(0, { endpoints: [lastOf(network).apiUrl] });
+}
+
 interface Run {
   readonly name: string;
   readonly attack: Attack;
@@ -186,7 +192,7 @@ interface Run {
 async function measure(network: LocalNetwork, { name, attack, target, sink }: Run): Promise<object> {
   const others = network.validators.slice(0, -1);
   const present = attack.by === "member" ? others : network.validators;
-  const served = attack.onGateway === true ? others : present;
+  const served = attack.onGateway === undefined ? present : others;
   if (attack.by === "member") {
     await lastOf(network).process?.stop();
     // VIEW-2: after this timeout, the other validators skip its views.
@@ -205,14 +211,25 @@ async function measure(network: LocalNetwork, { name, attack, target, sink }: Ru
   };
   const { p50: p50Quiet, p99: p99Quiet } = await under(sink);
   const { p50: p50Attacked, p99: p99Attacked, lost } = await under(target);
+  const flooded = attack.onGateway === "flood" ? await experience([await alone(network)], seconds) : undefined;
   attacker.disconnect();
   await once(attacker, "exit");
   const nodesDown = (await raise(network, present)) + gatewayFaults(present) - faultsBefore;
-  return { attack: name, by: attack.by, p50Quiet, p50Attacked, p99Quiet, p99Attacked, nodesDown, lost };
+  return {
+    attack: name,
+    by: attack.by,
+    p50Quiet,
+    p50Attacked,
+    p99Quiet,
+    p99Attacked,
+    p99Flooded: flooded?.p99,
+    nodesDown,
+    lost: lost + (flooded?.lost ?? 0),
+  };
 }
 
 await onNetwork(
-  { validators: VALIDATORS, seconds: chosen.length * (2 * seconds + LOST_MS / 1_000), clusterChanges: {} },
+  { validators: VALIDATORS, seconds: chosen.length * (3 * seconds + LOST_MS / 1_000), clusterChanges: {} },
   async (network, control) => {
     const target = await targetOf(network);
     const member = expectPresent(target.nodes.at(-1), "the dishonest member").id;

@@ -28,6 +28,7 @@ import type { HealthProblem, NodeQueries } from "../../api/nodeQueries.ts";
 import { QUESTIONS_PATH, servedFrom } from "./questions.ts";
 import { OCTETS, STREAM_PATH, streamQuery } from "./routes.ts";
 import { serveSubscriber } from "./stream.ts";
+import { Turns } from "./turns.ts";
 import { createWaiters, type Caller } from "./waiters.ts";
 
 /** Version of the HTTP interface: the major number is the `v1` of the paths. */
@@ -103,7 +104,7 @@ export async function createApi(dependencies: ApiDependencies): Promise<Api> {
       new ProblemError("rate-limited", "too many requests from this address", { maximum: max }, ttl),
   });
   await app.register(fastifyWebsocket, { options: { maxPayload: SUBSCRIBER_MESSAGE_BYTES_MAX } });
-  addBodies(context);
+  addAdmission(context);
   const waiters = createWaiters(dependencies.queries, clock);
   app.addHook("onClose", (_app, done) => {
     waiters.close();
@@ -170,14 +171,20 @@ function addMeasurement({ app, metrics }: Context): void {
   });
 }
 
-/** The API accepts JSON and raw bytes, but no text or forms. */
-function addBodies({ app, config }: Context): void {
+/** A request waits for its turn before its body is read. The API accepts JSON and raw bytes, but no text or forms. */
+function addAdmission({ app, config, logger }: Context): void {
   const arriving = new ArrivingRequests();
+  const turns = new Turns((error) => {
+    logger.error("request failed", { error });
+  });
   const longest = bodyLimit(config.limits);
   app.addHook("onRequest", ({ headers, ip, raw }, _reply, done) => {
     const length = Number(headers["content-length"] ?? (headers["transfer-encoding"] === undefined ? 0 : longest));
-    arriving.add(addressGroup(ip), Math.min(length, longest), raw, raw.socket);
-    done();
+    const [address, bytes] = [addressGroup(ip), Math.min(length, longest)];
+    arriving.add(address, bytes, raw, raw.socket);
+    turns.take(address, bytes, () => {
+      if (!raw.socket.destroyed) done();
+    });
   });
   app.removeContentTypeParser("text/plain");
   app.addContentTypeParser<Buffer>(OCTETS, { parseAs: "buffer" }, (_request, body, done) => {

@@ -31,8 +31,8 @@ export interface Target extends Aim {
 
 export interface Attack {
   readonly by: "stranger" | "member";
-  /** Whether the attack targets the last node's gateway, in which case users avoid that gateway. */
-  readonly onGateway?: true;
+  /** How the attack targets the last node's gateway, if it does. Users then avoid that gateway. */
+  readonly onGateway?: "flood" | "signal";
   /** Attacks until the signal is aborted. */
   run(target: Target, signal: AbortSignal): Promise<void>;
 }

@@ -23,7 +23,7 @@ const BEGINNINGS: readonly (string | Uint8Array)[] = [
 
 export const halfOpen: Attack = {
   by: "stranger",
-  onGateway: true,
+  onGateway: "flood",
   run: ({ gateway }, signal) =>
     steadily(1_000, signal, (number) => {
       const { hostname: host, port } = new URL(gateway);
@@ -62,7 +62,7 @@ const DEAR_PATHS = [
 
 export const queries: Attack = {
   by: "stranger",
-  onGateway: true,
+  onGateway: "flood",
   run: ({ gateway }, signal) => {
     const ask = createFlood(gateway, signal);
     return steadily(1_000, signal, (number) => {
@@ -73,7 +73,7 @@ export const queries: Attack = {
 
 export const namespaces: Attack = {
   by: "stranger",
-  onGateway: true,
+  onGateway: "flood",
   run: ({ gateway }, signal) => {
     const submit = createFlood(gateway, signal);
     return steadily(3_000, signal, (number) => {
@@ -84,7 +84,7 @@ export const namespaces: Attack = {
 
 export const stoppedGateway: Attack = {
   by: "stranger",
-  onGateway: true,
+  onGateway: "signal",
   run: async ({ log }, signal) => {
     const pid = gatewayPid(log);
     if (pid !== undefined) process.kill(pid, "SIGSTOP");
@@ -95,7 +95,7 @@ export const stoppedGateway: Attack = {
 
 export const killedGateway: Attack = {
   by: "stranger",
-  onGateway: true,
+  onGateway: "signal",
   run: async ({ log }, signal) => {
     let killed: number | undefined;
     while (!signal.aborted) {
