@@ -1,6 +1,7 @@
 import { accessSync, constants, mkdirSync } from "node:fs";
 
 import { Command } from "commander";
+import { formatUnits } from "ethers";
 
 import { ConfigError, EXIT_CONFIG, flagName, redacted } from "../src/config/configTable.ts";
 import { readAddressBook } from "../src/l1/addressBook.ts";
@@ -188,7 +189,12 @@ async function check(flags: Flags): Promise<void> {
 
 function print(flags: Flags): Promise<void> {
   const shown = redacted(TABLE, configOf(flags));
-  say(JSON.stringify(shown, (_name, value: unknown) => (typeof value === "bigint" ? value.toString() : value), 2));
+  const asConfigured = (name: string, value: unknown): unknown => {
+    if (typeof value !== "bigint") return value;
+    // These settings are held in wei.
+    return name.endsWith("Gwei") ? formatUnits(value, "gwei") : value.toString();
+  };
+  say(JSON.stringify(shown, asConfigured, 2));
   return Promise.resolve();
 }
 

@@ -246,7 +246,8 @@ export function staking({ network, contracts, provider }: StakeSource) {
       const [[symbol, unbonding, rotation, bond, minSeatStake], now, before] = await Promise.all([
         fixed(),
         highestAt(number),
-        highestAt(Math.max(number - RAMP_BLOCKS, network.deployedAtBlock + 2)),
+        // A node that has just started from a snapshot has no older states yet.
+        highestAt(Math.max(number - RAMP_BLOCKS, network.deployedAtBlock + 2)).catch(() => highestAt(number - 1)),
       ]);
       const aheadMs = now.atMs - systemClock.wallMs();
       return {

@@ -211,7 +211,7 @@ describe("SDK-10: a committee proves nothing past its own handover", () => {
     // The network resumed in epoch 3, and L1 has already reached epoch 5.
     active = { epoch: Epoch(5n), committee: CommitteeId(2n), epochShift: 3n };
     const resumed = finalize({ ...chain.tip.header, epoch: Epoch(4n) }, second);
-    // SDK-6 then proves the block with the latest finalization.
+    // The client then proves the block with the latest finalization.
     expect(await faultOf(resumed, trust)).toEqual({ code: "epoch-too-old", epoch: 4n });
   });
 });
