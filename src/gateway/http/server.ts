@@ -138,7 +138,8 @@ function createServer({ config, clock, logger }: ApiDependencies, limits: ApiOpt
     http: { maxHeaderSize: HEADER_BYTES_MAX },
     clientErrorHandler: (error, socket) => refuseSocket(error, socket, clock),
     frameworkErrors: (error, _request, reply) => {
-      sendProblem(reply, asProblem(error, logger));
+      // These requests bypass every limit, so each one costs the client its connection.
+      sendProblem(reply.header("connection", "close"), asProblem(error, logger));
     },
   });
 }
@@ -172,11 +173,9 @@ function addMeasurement({ app, metrics }: Context): void {
 }
 
 /** A request waits for its turn before its body is read. The API accepts JSON and raw bytes, but no text or forms. */
-function addAdmission({ app, config, logger }: Context): void {
+function addAdmission({ app, config }: Context): void {
   const arriving = new ArrivingRequests();
-  const turns = new Turns((error) => {
-    logger.error("request failed", { error });
-  });
+  const turns = new Turns();
   const longest = bodyLimit(config.limits);
   app.addHook("onRequest", ({ headers, ip, raw }, _reply, done) => {
     const length = Number(headers["content-length"] ?? (headers["transfer-encoding"] === undefined ? 0 : longest));

@@ -4,9 +4,6 @@ import { afterEach, expect, it, vi } from "vitest";
 
 import { QUEUED_MAX, Turns } from "../../../src/gateway/http/turns.ts";
 
-const rethrow = (error: unknown): never => {
-  throw error;
-};
 afterEach(() => {
   vi.restoreAllMocks();
 });
@@ -14,7 +11,7 @@ afterEach(() => {
 it("API-15: an address pays for the time that its handlers use, even after they have returned a promise", async () => {
   let nowMs = 0;
   vi.spyOn(performance, "now").mockImplementation(() => nowMs);
-  const turns = new Turns(rethrow);
+  const turns = new Turns();
   const order: string[] = [];
   const handle = async (address: string, ms: number): Promise<void> => {
     order.push(address);
@@ -26,8 +23,20 @@ it("API-15: an address pays for the time that its handlers use, even after they 
   expect(order).toEqual(["flood", "user", "user", "user", "flood", "flood"]);
 });
 
+it("API-15: a stream of new addresses cannot keep a returning one waiting", async () => {
+  vi.spyOn(performance, "now").mockReturnValue(0);
+  const turns = new Turns();
+  let served = 0;
+  for (let round = 1; round <= 5; round++) {
+    for (let i = 0; i < 20; i++) turns.take(`${String(round)} ${String(i)}`, 0, () => undefined);
+    turns.take("user", 0, () => (served += 1));
+    await setImmediate();
+  }
+  expect(served).toBe(5);
+});
+
 it("API-15: one address can fill half of the queue, and a new address is always admitted", () => {
-  const turns = new Turns(rethrow);
+  const turns = new Turns();
   const fill = (address: string): number => {
     for (let taken = 0; ; taken++) {
       try {
