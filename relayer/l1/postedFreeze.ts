@@ -1,3 +1,4 @@
+import { PROOF_LENGTH_MAX } from "../../src/crypto/merkle.ts";
 import type { AddressBook } from "../../src/l1/addressBook.ts";
 import { contractInterface, lightClientAt } from "../../src/l1/contracts.ts";
 import type { L1Client } from "../../src/l1/l1Client.ts";
@@ -35,8 +36,10 @@ export function findFreeze(input: string): FreezeCall | undefined {
     const committees = [args[0], args[1]].map(({ header }: { readonly header: { readonly committee: bigint } }) =>
       CommitteeId(header.committee),
     );
-    // Encoding it again drops any padding, for which the relayer would have to pay.
-    return { data: abi.encodeFunctionData(freeze, args), committees };
+    // The relayer would have to pay for any padding, including a long proof that the contract does not read.
+    const proof: unknown = args[3];
+    const used: unknown[] = Array.isArray(proof) ? proof.slice(0, PROOF_LENGTH_MAX) : [];
+    return { data: abi.encodeFunctionData(freeze, [args[0], args[1], args[2], used]), committees };
   } catch {
     return undefined;
   }

@@ -14,6 +14,8 @@ import { ZERO_HASH } from "../../../src/crypto/hash.ts";
 import { CommitteeId, Height } from "../../../src/protocol/scalars.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
 import { TestChain } from "../support/chain.ts";
+import { PROOF_LENGTH_MAX } from "../../../src/crypto/merkle.ts";
+import { contractInterface } from "../../../src/l1/contracts.ts";
 
 const DAY = 86_400;
 
@@ -75,6 +77,14 @@ describe("FORK-3: the evidence of a freeze on another chain", () => {
       expect(findFreeze(input)).toEqual({ data, committees: [2n, 2n] });
     }
     for (const input of ["0x", data.slice(0, 200)]) expect(findFreeze(input)).toBeUndefined();
+  });
+
+  it("is copied without more of its proof than the contract can use", () => {
+    const abi = contractInterface("L1LightClient");
+    const args: readonly unknown[] = [...abi.decodeFunctionData("freeze", data)];
+    const withProof = (length: number): string =>
+      abi.encodeFunctionData("freeze", [...args.slice(0, 3), Array.from({ length }, () => ZERO_HASH)]);
+    expect(findFreeze(withProof(PROOF_LENGTH_MAX + 1))?.data).toBe(withProof(PROOF_LENGTH_MAX));
   });
 
   it("is sent only if this client accepts it, after its committees are installed", async () => {
