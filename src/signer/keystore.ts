@@ -20,7 +20,8 @@ const SALT_BYTES = 32;
 const IV_BYTES = 16;
 /** The parameters of EIP-2335's own examples. */
 const SCRYPT = { n: 262_144, r: 8, p: 1 };
-const PBKDF2 = { c: 262_144 };
+/** This protects only a random password, such as those of a development network. */
+const PBKDF2 = { c: 1_024 };
 /** Key files that would take more memory or time than this to decrypt are rejected. */
 const SCRYPT_MEMORY_BYTES_MAX = 512 * 1024 * 1024;
 export const SCRYPT_PARALLEL_MAX = 16;
@@ -127,7 +128,7 @@ export interface EncryptOptions {
   /** Stored in the file unencrypted. */
   readonly publicKey: Uint8Array;
   readonly random: Random;
-  /** PBKDF2 is faster, and only for development. */
+  /** PBKDF2 is written with few rounds, and is only for development. */
   readonly derivation?: KeyDerivation;
 }
 
