@@ -23,9 +23,11 @@ describe("HOUSE-5: the end of an outage", () => {
     chain.grow(3);
     const other = chain.branch();
     chain.grow(2);
-    other.grow(1);
     const fork = await startNodeServer(other);
     const first = world.start({ env, nodeUrls: [world.node.url, fork.url] });
+    // Without a checkpoint, the resume would need the genesis header, which the test chain does not have.
+    await until("posted", async () => (await world.l1Height()) === 5n);
+    other.grow(1);
     await until("frozen", () => lightClient.isFrozen());
     expect(await first.stop()).toBe(0);
     await fork.close();

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 
 import { describe, expect, it } from "vitest";
@@ -83,13 +84,18 @@ describe("logger", () => {
   }
 
   it("a stalled reader does not block the process, and dropped lines are counted", async () => {
-    const child = startLogging(20_000, 1_000);
+    const child = startLogging(20_000, 120_000);
     const [turns] = (await once(child.stderr, "data")) as [Buffer];
     expect(Number(turns)).toBe(200);
-    const lines = await linesOf(child.stdout);
-    const dropped = lines.find(({ msg }) => String(msg).startsWith("log lines were dropped"));
-    expect(Number(dropped?.["count"])).toBeGreaterThan(10_000);
-    expect(lines.length - 1 + Number(dropped?.["count"])).toBe(20_000);
+    let [lines, dropped] = [0, 0];
+    for await (const line of createInterface(child.stdout)) {
+      dropped = Number(/"count":(\d+).*log lines were dropped/.exec(line)?.[1] ?? 0);
+      if (dropped > 0) break;
+      lines += 1;
+    }
+    child.kill();
+    expect(dropped).toBeGreaterThan(10_000);
+    expect(lines + dropped).toBe(20_000);
   });
 
   it("no line is lost on exit if the output is being read", async () => {

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
-import { keccakHash } from "../../src/crypto/hash.ts";
 import { Height, NamespaceId, SdkError, TimeoutError, type Client, type Hash } from "../../src/sdk/index.ts";
 import { replaying, startCluster, tampering, type Cluster } from "./cluster.ts";
+import * as Transaction from "../../src/protocol/Transaction.ts";
 
 /**
  * Simulates a lying endpoint. For each response that the SDK verifies, every JSON value is mutated in each of the ways below, one
@@ -132,7 +132,7 @@ describe("an endpoint that lies about one value", () => {
     const answer = await tellAll(/confirmation$/, async (client) => {
       const early = cluster.node.chain.at(1).payload.find(({ namespace }) => namespace === NAMESPACE)?.envelopes[0];
       if (early === undefined) throw new Error("expected block 1 to contain the namespace");
-      if ((await client.confirmation(NAMESPACE, keccakHash(early))) === undefined)
+      if ((await client.confirmation(NAMESPACE, Transaction.hash({ envelope: early }))) === undefined)
         throw new Error("expected a final transaction");
     });
     expect(answer.believed).toEqual([]);

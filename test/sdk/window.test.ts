@@ -32,7 +32,12 @@ function setUp() {
     },
     answer: async (name: string, code?: string, retryAfterMs = RETRY_AFTER_MS) => {
       if (code === undefined) sent.get(name)?.resolve();
-      else sent.get(name)?.reject(new ProblemError("", { type: "", title: "", status: 429, code, detail: "", values: {} }, {}, retryAfterMs));
+      else
+        sent
+          .get(name)
+          ?.reject(
+            new ProblemError("", { type: "", title: "", status: 429, code, detail: "", values: {} }, {}, retryAfterMs),
+          );
       await setImmediate();
     },
     advance: async (ms: number) => {

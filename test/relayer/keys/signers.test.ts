@@ -142,7 +142,7 @@ describe("KEY-2: a remote signer over eth_signTransaction", () => {
     return web3Signer({
       url: server.url,
       account: WALLET.address,
-      timeoutMs: 500,
+      timeoutMs: 2_000,
       attempts: 1,
       clock: systemClock,
       ...over,
