@@ -2,64 +2,98 @@ import { ProblemError } from "./problem.ts";
 
 /** An address may queue only as many requests as there are free slots, but it may always queue one. */
 export const QUEUED_MAX = 4_096;
-/** The time that each address gets in a round. */
+/** The time that an address gets in one turn. */
 export const QUANTUM_MS = 4;
 /** Every request is charged this much for parsing it and sending the response, which happen outside its turn. */
 const REQUEST_MS = 0.5;
+/** The part of `REQUEST_MS` that is spent before a request is queued or refused. */
+const PARSE_MS = 0.1;
 /** The body is read later, too, and is charged at this speed. */
 const BODY_BYTES_PER_MS = 50_000;
+/** An address whose queue is older than this may not add uploads to it. */
+export const DELAY_MS_MAX = 200;
 const RETRY_MS = 1_000;
 
+interface Request {
+  readonly bodyBytes: number;
+  readonly queuedAtMs: number;
+  readonly start: () => void;
+}
+
 interface Queue {
-  readonly requests: { readonly bodyBytes: number; readonly start: () => void }[];
+  readonly requests: Request[];
   /** Negative after a request that took longer than the address had left. */
   creditMs: number;
 }
 
 /**
- * API-15: shares the gateway's thread among addresses by deficit round robin (Shreedhar and Varghese, SIGCOMM 1995),
- * with one round in each turn of the event loop. An address that floods the gateway with expensive requests therefore
- * delays another client by one of them, not by all.
+ * API-15: shares the gateway's thread among addresses by deficit round robin (Shreedhar and Varghese, SIGCOMM 1995). As
+ * in FQ-CoDel (RFC 8290), an address that had nothing queued does not wait for those with a backlog. The two kinds take
+ * turns, so neither can starve the other.
  */
 export class Turns {
-  readonly #queues = new Map<string, Queue>();
+  readonly #new = new Map<string, Queue>();
+  readonly #backlogged = new Map<string, Queue>();
   #count = 0;
+  #arrivals = 0;
   #isScheduled = false;
 
   /**
    * Calls `start` when it is this address's turn. `start` must not throw. Throws `ProblemError` if the address has too
-   * many requests queued.
+   * many requests queued, or if they have waited too long.
    */
   take(address: string, bodyBytes: number, start: () => void): void {
-    const queue = this.#queues.get(address) ?? { requests: [], creditMs: 0 };
+    this.#arrivals += 1;
+    const queue = this.#new.get(address) ?? this.#backlogged.get(address) ?? { requests: [], creditMs: 0 };
     const waiting = queue.requests.length;
     if (waiting > 0 && waiting >= QUEUED_MAX - this.#count) {
       throw new ProblemError("rate-limited", "too many requests are queued", { waiting }, RETRY_MS);
     }
-    queue.requests.push({ bodyBytes, start });
-    this.#queues.set(address, queue);
+    const queuedAtMs = performance.now();
+    // The node cannot see this queue, so it would keep accepting transactions that are already late.
+    if (bodyBytes > 0 && queuedAtMs - (queue.requests[0]?.queuedAtMs ?? queuedAtMs) > DELAY_MS_MAX) {
+      throw new ProblemError("overloaded", "the gateway is behind with your earlier requests", { waiting }, RETRY_MS);
+    }
+    queue.requests.push({ bodyBytes, queuedAtMs, start });
+    if (!this.#backlogged.has(address)) this.#new.set(address, queue);
     this.#count += 1;
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    setImmediate(() => void this.#round());
+    setImmediate(() => void this.#serve());
   }
 
-  async #round(): Promise<void> {
-    for (const [address, queue] of [...this.#queues]) {
-      queue.creditMs += QUANTUM_MS;
-      while (queue.creditMs > 0) {
-        const request = queue.requests.shift();
-        if (request === undefined) break;
-        this.#count -= 1;
-        queue.creditMs -= REQUEST_MS + request.bodyBytes / BODY_BYTES_PER_MS + (await timeOf(request.start));
-      }
-      // An address cannot save up credit, and it is remembered until it has paid its debt.
-      if (queue.requests.length === 0 && queue.creditMs >= 0) this.#queues.delete(address);
+  /**
+   * Node accepts only one connection in each iteration of the event loop, so long iterations lock out new clients. This
+   * one stops early, unless parsing a flood of requests would then leave no time to answer any.
+   */
+  async #serve(): Promise<void> {
+    let leftMs = QUANTUM_MS + this.#arrivals * PARSE_MS;
+    this.#arrivals = 0;
+    while (leftMs > 0 && this.#count > 0) {
+      leftMs -= (await this.#giveTurn(this.#new)) + (await this.#giveTurn(this.#backlogged));
     }
     this.#isScheduled = this.#count > 0;
-    if (this.#isScheduled) setImmediate(() => void this.#round());
+    if (this.#isScheduled) setImmediate(() => void this.#serve());
     // Debts matter only while others are waiting.
-    else this.#queues.clear();
+    else this.#backlogged.clear();
+  }
+
+  /** Serves the first address in `line`, and returns what it was charged, in milliseconds. */
+  async #giveTurn(line: Map<string, Queue>): Promise<number> {
+    const [first] = line;
+    if (first === undefined) return 0;
+    const [address, queue] = first;
+    const grantedMs = (queue.creditMs += QUANTUM_MS);
+    while (queue.creditMs > 0) {
+      const request = queue.requests.shift();
+      if (request === undefined) break;
+      this.#count -= 1;
+      queue.creditMs -= REQUEST_MS + request.bodyBytes / BODY_BYTES_PER_MS + (await timeOf(request.start));
+    }
+    line.delete(address);
+    // An address cannot save up credit, and it is remembered until it has paid its debt.
+    if (queue.requests.length > 0 || queue.creditMs < 0) this.#backlogged.set(address, queue);
+    return grantedMs - queue.creditMs;
   }
 }
 

@@ -2,7 +2,7 @@ import { setImmediate } from "node:timers/promises";
 
 import { afterEach, expect, it, vi } from "vitest";
 
-import { QUEUED_MAX, Turns } from "../../../src/gateway/http/turns.ts";
+import { DELAY_MS_MAX, QUANTUM_MS, QUEUED_MAX, Turns } from "../../../src/gateway/http/turns.ts";
 
 afterEach(() => {
   vi.restoreAllMocks();
@@ -23,16 +23,55 @@ it("API-15: an address pays for the time that its handlers use, even after they 
   expect(order).toEqual(["flood", "user", "user", "user", "flood", "flood"]);
 });
 
-it("API-15: a stream of new addresses cannot keep a returning one waiting", async () => {
-  vi.spyOn(performance, "now").mockReturnValue(0);
+/** Every request that `queue` adds takes a whole quantum. */
+function setUp() {
+  const time = { nowMs: 0 };
+  vi.spyOn(performance, "now").mockImplementation(() => time.nowMs);
   const turns = new Turns();
-  let served = 0;
-  for (let round = 1; round <= 5; round++) {
-    for (let i = 0; i < 20; i++) turns.take(`${String(round)} ${String(i)}`, 0, () => undefined);
-    turns.take("user", 0, () => (served += 1));
+  const order: string[] = [];
+  const queue = (address: string, count: number, bodyBytes = 0): void => {
+    for (let i = 0; i < count; i++) {
+      turns.take(address, bodyBytes, () => {
+        order.push(address);
+        time.nowMs += QUANTUM_MS;
+      });
+    }
+  };
+  return { time, order, queue };
+}
+
+it("API-15: a backlog leaves the event loop free, and a new address does not wait for it", async () => {
+  const { order, queue } = setUp();
+  for (let address = 0; address < 64; address++) queue(String(address), 10);
+  while (order.length < 200) await setImmediate();
+  const before = order.length;
+  queue("user", 1);
+  await setImmediate();
+  expect(order[before]).toBe("user");
+  expect(order.length - before).toBeLessThanOrEqual(2);
+});
+
+it("API-15: a stream of new addresses cannot starve an address with a backlog", async () => {
+  const { order, queue } = setUp();
+  queue("user", 5);
+  for (let round = 0; round < 10; round++) {
+    for (let i = 0; i < 20; i++) queue(`${String(round)} ${String(i)}`, 1);
     await setImmediate();
   }
-  expect(served).toBe(5);
+  expect(order.filter((address) => address === "user")).toHaveLength(5);
+});
+
+it("API-15: an address whose requests are late may not upload more, but others may", () => {
+  const { time, queue } = setUp();
+  queue("heavy", 1, 100);
+  time.nowMs += DELAY_MS_MAX + 1;
+  expect(() => {
+    queue("heavy", 1, 100);
+  }).toThrow(expect.objectContaining({ code: "overloaded" }));
+  expect(() => {
+    queue("heavy", 1);
+    queue("light", 1, 100);
+  }).not.toThrow();
 });
 
 it("API-15: one address can fill half of the queue, and a new address is always admitted", () => {
