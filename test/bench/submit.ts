@@ -3,7 +3,8 @@
  *
  * Transactions are submitted at a steady rate, whether or not earlier ones are final. Each validator has its own SDK
  * client with the default settings, except that it does not retry a refusal. Latency runs from the time when a
- * transaction was due, which avoids coordinated omission.
+ * transaction was due, which avoids coordinated omission. `lagMsMax` is how far this process fell behind its schedule.
+ * If it is large, the latencies say more about this process than about the network.
  */
 import { setImmediate } from "node:timers/promises";
 
@@ -108,6 +109,7 @@ async function measure(network: LocalNetwork, control: AbortController): Promise
   const measuredFromMs = startedAtMs + WARM_UP_MS;
   const endMs = measuredFromMs + seconds * 1_000;
   let cpuSeconds = 0;
+  let lagMsMax = 0;
 
   for (let number = 0; !control.signal.aborted; number++) {
     const dueMs = startedAtMs + number * intervalMs;
@@ -119,6 +121,7 @@ async function measure(network: LocalNetwork, control: AbortController): Promise
       tally.isMeasuring = true;
       cpuSeconds = -cpuSecondsOf(network);
     }
+    if (tally.isMeasuring) lagMsMax = Math.max(lagMsMax, systemClock.monotonicMs() - dueMs);
     const index = number % clients.length;
     const client = clients[index];
     if (client === undefined) break;
@@ -146,6 +149,7 @@ async function measure(network: LocalNetwork, control: AbortController): Promise
     refused,
     lost,
     cpuSecondsPerMegabyte: megabytes === 0 ? null : round(cpuSeconds / megabytes),
+    lagMsMax: Math.round(lagMsMax),
   };
 }
 
