@@ -23,7 +23,7 @@ const SCREENS = [
   { path: "#/blocks/1", marks: { proofMs: ".proof:not(.bad, .open)" } },
 ];
 
-const { visits } = commandLine("bench page", "measures how soon the page is of use on a phone")
+const { visits } = commandLine("bench page", "measures how quickly the page becomes usable on a phone")
   .option("--visits <n>", "number of visits to each screen", positive, 5)
   .parse()
   .opts<{ readonly visits: number }>();

@@ -29,10 +29,10 @@ const TRANSACTION_BYTES = 1_000;
 const NEWS_BLOCKS = 256;
 const TRUST_SECONDS = 1_000_000_000n;
 
-const values = commandLine("read", "how fast a namespace is read that most blocks have nothing of")
+const values = commandLine("bench read", "measures how fast a client reads a sparse namespace")
   .option("--blocks <n>", "blocks to read", positive, 4_000)
   .option("--others <n>", "other namespaces in each block", positive, 0)
-  .option("--payload <bytes>", "payload of each other namespace in a block", positive, 20_000)
+  .option("--payload <bytes>", "size of each other namespace in a block", positive, 20_000)
   .parse()
   .opts<{ blocks: number; others: number; payload: number }>();
 
