@@ -108,10 +108,6 @@ function relations(config: ClusterConfig): string[] {
       "limits.transactionsMax and limits.namespacesMax must be at least 2, or a handover has room only for its index",
     ],
     [
-      config.inlineTotalBytesMax <= config.limits.payloadBytesMax,
-      "inlineTotalBytesMax must not exceed limits.payloadBytesMax",
-    ],
-    [
       config.shards.every(({ members, shards }) => shards >= members && shards <= SHARDS_LIMIT + 1 - members),
       "shards must be at least members and at most 256 - members",
     ],

@@ -50,7 +50,6 @@ describe("ClusterConfig", () => {
     [{ timeoutMaxMs: 899 }, "timeoutMaxMs"],
     [{ skipTimeoutMs: 900 }, "skipTimeoutMs"],
     [{ limits: { ...VALID.limits, transactionBytesMax: 100_000 } }, "transactionBytesMax"],
-    [{ inlineTotalBytesMax: 100_001 }, "inlineTotalBytesMax"],
     [{ shards: [{ members: 100, shards: 157 }] }, "256 - members"],
     [{ shards: [{ members: 10, shards: 9 }] }, "at least members"],
   ])("refuses the impossible relation %#", (change, words) => {
