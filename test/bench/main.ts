@@ -5,7 +5,6 @@ for (const [name, description] of [
   ["submit", "latency from a user's submission to verified finality"],
   ["consensus", "throughput and finality of validators in separate processes"],
   ["swap", "latency from a taker's signature until a swap is decided, and until it is paid"],
-  ["cost", "a validator's CPU time per block"],
   ["wan", "finality across five regions, in virtual time"],
   ["join", "how long a new node takes to sync a long chain"],
   ["hostile", "latency under attack by outsiders or a dishonest member"],

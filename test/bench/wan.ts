@@ -3,7 +3,7 @@
  * options and seed give the same figures.
  *
  * The model includes one-way delays between five regions with 5% jitter, a 1 Gbit/s uplink for each validator, and disk
- * syncs of up to 40 ms. It does not include CPU time, which `cost` measures.
+ * syncs of up to 40 ms. It does not include CPU time, which `consensus` measures.
  */
 import { countOption, whole } from "../../src/cli/options.ts";
 import { percentile } from "../../src/localnet/chainWatch.ts";
