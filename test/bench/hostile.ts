@@ -1,6 +1,7 @@
 /**
  * Measures how attacks on real validator processes affect honest users. The attacker is a separate process with the
- * lowest priority. It first attacks a sink, which gives a baseline that includes its own CPU use, and then the network.
+ * lowest priority. It alternates between the network and a sink, so that the baseline includes its own CPU use and any
+ * drift in the machine's speed.
  *
  * Users submit small transactions at a steady rate, through every gateway that is not under attack. If a gateway is
  * flooded, `p99Flooded` is then measured for users who have no other. A dishonest member
@@ -38,15 +39,18 @@ const VALIDATORS = 4;
 const NAMESPACE = 901_001n;
 const TRANSACTION_BYTES = 100;
 const SUBMISSIONS_PER_SECOND = 10;
+/** Strangers attack in several short rounds. A member may be banned, so it gets one longer round. */
+const ROUND_SECONDS = 4;
+const MEMBER_SECONDS = 8;
 /** An accepted transaction counts as lost if it is not final within this time. */
 const LOST_MS = 20_000;
 /** Below this p99, the network has recovered from the previous attack. A slow machine may never get there. */
 const CALM_MS = 500;
 const CALM_ATTEMPTS = 5;
 /** How long an attack runs before the measurement starts. */
-const ATTACK_LEAD_MS = 1_000;
+const ATTACK_LEAD_SECONDS = 1;
 const HEALTH_TIMEOUT_MS = 5_000;
-const WARM_UP_SECONDS = 5;
+const WARM_UP_SECONDS = 15;
 
 interface Options {
   readonly attack: readonly string[];
@@ -60,7 +64,7 @@ const { attack: chosen, seconds } = commandLine("bench hostile", "measures what 
     list(attackName),
     Object.keys(ATTACKS),
   )
-  .option("--seconds <n>", "how long to measure with and without each attack", positive, 8)
+  .option("--seconds <n>", "how long to measure with and without each attack by a stranger", positive, 24)
   .parse()
   .opts<Options>();
 
@@ -70,9 +74,13 @@ function attackName(text: string): string {
 }
 
 interface Experience {
-  readonly p50: number;
-  readonly p99: number;
+  readonly latenciesMs: readonly number[];
   readonly lost: number;
+}
+
+function latencyMs(rounds: readonly Experience[], share: number): number {
+  const all = rounds.flatMap(({ latenciesMs }) => latenciesMs);
+  return Math.round(percentile(all, share));
 }
 
 /** Submits transactions for `forSeconds`, and returns the latency and losses that users saw. */
@@ -98,14 +106,14 @@ async function experience(clients: readonly Client[], forSeconds: number): Promi
     return submit(client, user, (number * 1_000) / SUBMISSIONS_PER_SECOND);
   });
   await Promise.all(submissions);
-  return { p50: Math.round(percentile(latenciesMs, 0.5)), p99: Math.round(percentile(latenciesMs, 0.99)), lost };
+  return { latenciesMs, lost };
 }
 
 async function untilCalm(clients: readonly Client[]): Promise<void> {
   for (let attempt = 0; attempt < CALM_ATTEMPTS; attempt++) {
-    const { p99, lost } = await experience(clients, 1);
-    if (lost > 0) throw new Error("the network has not recovered from the last attack");
-    if (p99 < CALM_MS) return;
+    const round = await experience(clients, 1);
+    if (round.lost > 0) throw new Error("the network has not recovered from the last attack");
+    if (latencyMs([round], 0.99) < CALM_MS) return;
   }
 }
 
@@ -143,7 +151,7 @@ function logOf({ process }: LocalValidator): string {
 /** Starts a child that exits with this process, and waits for its first message. */
 async function start<T>(program: string, args: readonly string[] = []): Promise<readonly [ChildProcess, T]> {
   const path = fileURLToPath(new URL(`./attacks/${program}`, import.meta.url));
-  const child = fork(path, args, { serialization: "advanced" });
+  const child = fork(path, args, { serialization: "advanced", detached: true });
   const [message] = (await once(child, "message")) as [T];
   return [child, message];
 }
@@ -182,6 +190,17 @@ function alone(network: LocalNetwork): Promise<Client> {
   return network.client(0, { endpoints: [lastOf(network).apiUrl] });
 }
 
+interface Round extends Experience {
+  readonly actsPerSecond: number;
+}
+
+async function countActs(attacker: ChildProcess): Promise<{ readonly acts: number; readonly atMs: number }> {
+  if (!attacker.connected) throw new Error("the attacker has ended");
+  attacker.send("count");
+  const [acts] = (await once(attacker, "message", { signal: AbortSignal.timeout(LOST_MS) })) as [number];
+  return { acts, atMs: systemClock.monotonicMs() };
+}
+
 interface Run {
   readonly name: string;
   readonly attack: Attack;
@@ -202,34 +221,46 @@ async function measure(network: LocalNetwork, { name, attack, target, sink }: Ru
   const clients = await Promise.all(served.map((_, first) => network.client(first)));
   const [[attacker]] = await Promise.all([start("attacker.ts"), untilCalm(clients)]);
   const faultsBefore = gatewayFaults(present);
-  const under = async (aim: Aim): Promise<Experience> => {
+  const rounds = attack.by === "member" ? 1 : Math.ceil(seconds / ROUND_SECONDS);
+  const roundSeconds = attack.by === "member" ? MEMBER_SECONDS : ROUND_SECONDS;
+  const under = async (aim: Aim, users = clients): Promise<Round> => {
     attacker.send({ name, target: { ...target, ...aim, nodes: aim.nodes.slice(0, present.length) } });
-    await sleep(systemClock, ATTACK_LEAD_MS);
-    const experienced = await experience(clients, seconds);
-    if (!attacker.connected) throw new Error(`the attacker ended during ${name}`);
-    return experienced;
+    await experience(users, ATTACK_LEAD_SECONDS);
+    const before = await countActs(attacker);
+    const experienced = await experience(users, roundSeconds);
+    const after = await countActs(attacker);
+    return { ...experienced, actsPerSecond: ((after.acts - before.acts) * 1_000) / (after.atMs - before.atMs) };
   };
-  const { p50: p50Quiet, p99: p99Quiet } = await under(sink);
-  const { p50: p50Attacked, p99: p99Attacked, lost } = await under(target);
-  const flooded = attack.onGateway === "flood" ? await experience([await alone(network)], seconds) : undefined;
+  const [quiet, attacked, flooded]: [Round[], Round[], Round[]] = [[], [], []];
+  for (let round = 0; round < rounds; round++) {
+    quiet.push(await under(sink));
+    attacked.push(await under(target));
+  }
+  if (attack.onGateway === "flood") flooded.push(await under(target, [await alone(network)]));
   attacker.disconnect();
   await once(attacker, "exit");
   const nodesDown = (await raise(network, present)) + gatewayFaults(present) - faultsBefore;
   return {
     attack: name,
     by: attack.by,
-    p50Quiet,
-    p50Attacked,
-    p99Quiet,
-    p99Attacked,
-    p99Flooded: flooded?.p99,
+    actsPerSecond:
+      Math.round(attacked.reduce((sum, { actsPerSecond }) => sum + actsPerSecond, 0) / rounds) || undefined,
+    p50Quiet: latencyMs(quiet, 0.5),
+    p50Attacked: latencyMs(attacked, 0.5),
+    p99Quiet: latencyMs(quiet, 0.99),
+    p99Attacked: latencyMs(attacked, 0.99),
+    p99Flooded: flooded.length > 0 ? latencyMs(flooded, 0.99) : undefined,
     nodesDown,
-    lost: lost + (flooded?.lost ?? 0),
+    lost: [...attacked, ...flooded].reduce((sum, { lost }) => sum + lost, 0),
   };
 }
 
 await onNetwork(
-  { validators: VALIDATORS, seconds: chosen.length * (3 * seconds + LOST_MS / 1_000), clusterChanges: {} },
+  {
+    validators: VALIDATORS,
+    seconds: chosen.length * (3 * seconds + 3 * MEMBER_SECONDS + LOST_MS / 1_000),
+    clusterChanges: {},
+  },
   async (network, control) => {
     const target = await targetOf(network);
     const member = expectPresent(target.nodes.at(-1), "the dishonest member").id;

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { constants, getPriority, setPriority } from "node:os";
 
 import type { LocalNetwork } from "../../src/localnet/network.ts";
@@ -11,6 +11,7 @@ export interface Usage {
 const CLOCK_TICKS_PER_SECOND = 100;
 const PAGE_BYTES = 4_096;
 const NICER = 10;
+const AUTOGROUP = "/proc/self/autogroup";
 
 /** CPU time and resident memory of each validator with all its processes (proc(5)); zero where the system has no /proc. */
 export function usageOf({ validators }: Pick<LocalNetwork, "validators">): readonly Usage[] {
@@ -34,6 +35,15 @@ export function yieldTo({ validators }: Pick<LocalNetwork, "validators">): void 
   for (const { pid, group } of readProcesses()) {
     if (groups.has(group)) setPriority(pid, Math.min(getPriority(pid) + NICER, constants.priority.PRIORITY_LOW));
   }
+}
+
+/**
+ * Gives this process the lowest priority. It must have been started in a session of its own, because Linux may share
+ * the CPU among sessions before it looks at a process's priority (sched(7)).
+ */
+export function useIdleTimeOnly(): void {
+  setPriority(constants.priority.PRIORITY_LOW);
+  if (existsSync(AUTOGROUP)) writeFileSync(AUTOGROUP, String(constants.priority.PRIORITY_LOW));
 }
 
 interface Process extends Usage {

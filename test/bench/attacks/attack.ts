@@ -41,19 +41,22 @@ const TICK_MS = 20;
 /** Limits how much the attacker catches up after falling behind. */
 const LATE_MS_MAX = 200;
 
-/** Acts this many times a second, as far as the machine allows, and returns how often it did. */
+let acts = 0;
+
+/** How often `steadily` has acted in this process. */
+export function actsSoFar(): number {
+  return acts;
+}
+
+/** Acts this many times a second, as far as the machine allows. */
 export async function steadily(perSecond: number, signal: AbortSignal, act: (number: number) => void): Promise<void> {
-  const startedAtMs = systemClock.monotonicMs();
-  let dueMs = startedAtMs;
-  let number = 0;
+  let dueMs = systemClock.monotonicMs();
   while (!signal.aborted) {
     const nowMs = systemClock.monotonicMs();
     dueMs = Math.max(dueMs, nowMs - LATE_MS_MAX);
-    for (; dueMs <= nowMs; dueMs += 1_000 / perSecond) act(number++);
+    for (; dueMs <= nowMs; dueMs += 1_000 / perSecond) act(acts++);
     await sleep(systemClock, TICK_MS);
   }
-  const seconds = (systemClock.monotonicMs() - startedAtMs) / 1_000;
-  console.error(`attacked ${String(Math.round(number / seconds))} times a second, of ${String(perSecond)}`);
 }
 
 /** Strangers have many addresses. All of 127.0.0.0/8 is this machine. */

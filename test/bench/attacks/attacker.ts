@@ -1,14 +1,17 @@
-import { constants, setPriority } from "node:os";
-
+import { useIdleTimeOnly } from "../usage.ts";
 import { ATTACKS } from "./all.ts";
-import type { Target } from "./attack.ts";
+import { actsSoFar, type Target } from "./attack.ts";
 
-/** The attacking process. Each message gives it a new target. It exits with its parent. */
-setPriority(constants.priority.PRIORITY_LOW);
+/** The attacking process. Each message gives it a new target, or asks how often it has acted. It exits with its parent. */
+useIdleTimeOnly();
 
 let control = new AbortController();
 let attacking = Promise.resolve();
 process.on("message", (message) => {
+  if (message === "count") {
+    process.send?.(actsSoFar());
+    return;
+  }
   const { name, target } = message as { readonly name: string; readonly target: Target };
   control.abort();
   control = new AbortController();

@@ -1,18 +1,19 @@
 import { createServer } from "node:http";
-import { constants, devNull, setPriority } from "node:os";
+import { devNull } from "node:os";
 
 import { toHash } from "../../../src/crypto/hash.ts";
 import { ED25519_SEED_BYTES } from "../../../src/crypto/ed25519.ts";
 import { createTlsTransport } from "../../../src/network/tlsTransport.ts";
 import { toPeerId, type Peer } from "../../../src/network/transport.ts";
 import { systemRandom } from "../../../src/runtime/random.ts";
+import { useIdleTimeOnly } from "../usage.ts";
 import type { Aim } from "./attack.ts";
 
 /**
  * Listens like the nodes and a gateway, but discards what it receives. Its arguments are the genesis hash, the
  * dishonest member's transport key, and the number of nodes. It exits with its parent.
  */
-setPriority(constants.priority.PRIORITY_LOW);
+useIdleTimeOnly();
 
 const [genesis = "", member = "", count = ""] = process.argv.slice(2);
 
