@@ -40,7 +40,7 @@ async function bundle(entry: string): Promise<string> {
     logLevel: "warn",
     resolve: {
       alias: {
-        // WebAssembly would need a weaker security policy. Headers are short, so portable code is fast enough.
+        // The page must also work without WebAssembly. Headers are short, so portable code is fast enough.
         "hash-wasm": join(PAGE, "chain", "keccak.ts"),
         "@adraffy/ens-normalize": join(PAGE, "chain", "withoutNames.ts"),
       },
@@ -69,7 +69,8 @@ async function buildPage({ file, entry, worker: workerEntry }: Page): Promise<vo
   const style = readFileSync(join(PAGE, "style.css"), "utf8").replaceAll(/\/\*.*?\*\/|\s+/gs, " ");
   const policy = [
     "default-src 'none'",
-    `script-src ${sourceOf(page)}`,
+    // The worker inherits this policy, and verifies signatures in WebAssembly.
+    `script-src ${sourceOf(page)}${workerEntry === undefined ? "" : " 'wasm-unsafe-eval'"}`,
     `style-src ${sourceOf(style)}`,
     "worker-src blob:",
     "img-src data:",

@@ -1,6 +1,5 @@
 import type * as z from "zod";
 
-import { nobleBls } from "../../src/crypto/blsNoble.ts";
 import type * as FinalizedHeader from "../../src/lightclient/finalizedHeader.ts";
 import type { Committee } from "../../src/protocol/Committee.ts";
 import type { CommitteeId } from "../../src/protocol/scalars.ts";
@@ -31,14 +30,18 @@ export interface Verifier extends Follower {
 /** How long to retry silently before the page reports that it cannot verify new blocks. */
 const OUTAGE_TIMEOUT_MS = 2_000;
 
-export function createVerifier(node: string, { network, ethereum, contracts }: Omit<Session, "verifier">): Verifier {
+export function createVerifier(
+  node: string,
+  { network, ethereum, contracts }: Omit<Session, "verifier">,
+  bls: FinalizedHeader.Verifier["bls"],
+): Verifier {
   const { provider, isUnreachable } = ethereum;
   const clock = systemClock;
   const { chainId, genesisHash, stakeTable, lightClient, epochLength } = network;
   const rules = {
     domain: { chainId: BigInt(chainId), stakeTable, salt: genesisHash },
     epochLength,
-    bls: nobleBls,
+    bls,
   };
   const endpoints = [node];
   const fetchIt: typeof fetch = (url, init) => fetch(url, init);

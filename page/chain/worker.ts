@@ -1,7 +1,9 @@
 import "./withoutEval.ts";
 
+import { nobleBls } from "../../src/crypto/blsNoble.ts";
 import { staking } from "../../src/l1/staking.ts";
 import { EndpointsError, ProblemError } from "../../src/sdk/errors.ts";
+import { createWasmBls } from "./blsWasm.ts";
 import { calls, RefusedError } from "./calls.ts";
 import { contractsOf } from "./contracts.ts";
 import { createEthereum, type AskEthereum } from "./ethereum.ts";
@@ -53,15 +55,23 @@ function methodsOf(session: Session) {
   };
 }
 
+/** Some browsers turn WebAssembly off, such as Safari in Lockdown Mode. */
+const bls = createWasmBls().catch((error: unknown) => {
+  // eslint-disable-next-line no-console -- The only sign of the fallback, which also makes the tests fail if the policy causes it.
+  console.error(`Verifying signatures without WebAssembly, which is slower: ${String(error)}`);
+  return nobleBls;
+});
+
 let session: Session | undefined;
 let answers: Readonly<Record<string, unknown>> = {};
 
 /** `text` is the node's network description, possibly from the cache. */
-function open(node: string, text: string, choices: Choices | undefined): Session["network"] {
+async function open(node: string, text: string, choices: Choices | undefined): Promise<Session["network"]> {
   const network = networkOf(text, choices);
   const ethereum = createEthereum(network.chainId, network.l1Url, askWallet);
   const contracts = contractsOf(network, ethereum.provider);
-  session = { network, ethereum, contracts, verifier: createVerifier(node, { network, ethereum, contracts }) };
+  const verifier = createVerifier(node, { network, ethereum, contracts }, await bls);
+  session = { network, ethereum, contracts, verifier };
   answers = methodsOf(session);
   return network;
 }

@@ -5,6 +5,7 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { bytesToNumberBE, numberToBytesBE } from "@noble/curves/utils.js";
 
+import { createWasmBls } from "../../page/chain/blsWasm.ts";
 import { concatBytes, fromHex, toHex } from "../../src/codec/hex.ts";
 import {
   BlsSecretKeyError,
@@ -19,9 +20,13 @@ import {
 import { createNativeBls } from "../../src/crypto/blsNative.ts";
 import { nobleBls } from "../../src/crypto/blsNoble.ts";
 import { DECODED_KEYS_MAX, cachedDecoder } from "../../src/crypto/decodedKeys.ts";
-import { OUTSIDE_SUBGROUP } from "../lightclient/invalidSignatures.ts";
+import { IDENTITY, OUTSIDE_SUBGROUP } from "../lightclient/invalidSignatures.ts";
 
 const native = await createNativeBls();
+const { verifyAggregate } = await createWasmBls();
+/** The page's implementation only verifies, so blst does the rest. */
+const wasm: Bls = { ...native, verifyAggregate, verify: (by, message, given) => verifyAggregate([by], message, given) };
+const ALL = [nobleBls, native, wasm];
 const secret = (seed: number): Uint8Array => numberToBytesBE(BigInt(seed) + 1n, 32);
 const digest = (seed: number): Uint8Array => new Uint8Array(32).fill(seed);
 
@@ -68,6 +73,8 @@ const BAD_SIGNATURES: readonly (readonly [string, Uint8Array])[] = [
   ["without the compressed flag", signature.with(0, signature[0]! & 0x7f)],
   ["with the infinity flag", signature.with(0, signature[0]! | 0x40)],
   ["uncompressed", bls12_381.G2.Point.fromBytes(signature).toBytes(false)],
+  ["too long", concatBytes(signature, Uint8Array.of(0))],
+  ["with x.c0 at or above the modulus", concatBytes(signature.slice(0, 48), plusModulus(signature.slice(48)))],
   ["outside the subgroup", OUTSIDE_SUBGROUP.signature],
   ...published.malformedSignatures.map(({ name, signature: bad }) => [name, fromHex(bad)] as const),
 ];
@@ -80,11 +87,25 @@ const BAD_KEYS: readonly (readonly [string, Uint8Array])[] = [
   ["compressed and padded", concatBytes(compressedKey(key), new Uint8Array(48))],
   ["the identity as zeros", new Uint8Array(PUBLIC_KEY_BYTES)],
   ["the identity in the ZCash encoding", Uint8Array.of(0x40, ...new Uint8Array(95))],
+  ["with the compressed flag", key.with(0, key[0]! | 0x80)],
+  ["with the infinity flag", key.with(0, key[0]! | 0x40)],
+  ["with the sign flag", key.with(0, key[0]! | 0x20)],
   ["off the curve", key.with(95, key[95]! ^ 1)],
   ["with x at or above the modulus", concatBytes(plusModulus(key.slice(0, 48)), key.slice(48))],
   ["with y at or above the modulus", concatBytes(key.slice(0, 48), plusModulus(key.slice(48)))],
   ["outside the subgroup", keyOutsideSubgroup()],
+  ["valid except for a part outside the subgroup", withTorsion(key)],
 ];
+
+/** Adds a point whose order divides the cofactor. The pairing ignores it, so only the subgroup check can reject the result. */
+function withTorsion(valid: Uint8Array): Uint8Array {
+  const { Point } = bls12_381.G1;
+  const bytes = keyOutsideSubgroup();
+  const outside = Point.fromAffine({ x: bytesToNumberBE(bytes.slice(0, 48)), y: bytesToNumberBE(bytes.slice(48)) });
+  const torsion = outside.multiplyUnsafe(GROUP_ORDER - 1n).add(outside);
+  const { x, y } = Point.fromBytes(valid).add(torsion).toAffine();
+  return concatBytes(numberToBytesBE(x, 48), numberToBytesBE(y, 48));
+}
 
 function plusModulus(coordinate: Uint8Array): Uint8Array {
   return numberToBytesBE(bytesToNumberBE(coordinate) + FIELD_MODULUS, 48);
@@ -93,6 +114,7 @@ function plusModulus(coordinate: Uint8Array): Uint8Array {
 describe.each([
   ["noble", nobleBls],
   ["blst", native],
+  ["herumi", wasm],
 ] as const)("%s", (_, bls: Bls) => {
   it.each(published.sign)("BLS-9: Ethereum's $name", ({ secretKey, publicKey, message, signature: expected }) => {
     const own = bls.publicKey(fromHex(secretKey));
@@ -133,6 +155,8 @@ describe.each([
     const opposite = bls.publicKey(numberToBytesBE(GROUP_ORDER - bytesToNumberBE(secret(1)), 32));
     expect(bls.verify(opposite, digest(1), negated)).toBe(true);
     expect(bls.verifyAggregate([key, opposite], digest(1), signature)).toBe(false);
+    expect(bls.verifyAggregate([key, opposite], digest(1), IDENTITY.signature)).toBe(false);
+    expect(bls.verifyAggregate([key, opposite, key], digest(1), signature)).toBe(true);
     expect(bls.verifiedSum([key, opposite], digest(1), [signature, negated])).toBeUndefined();
   });
 
@@ -151,7 +175,7 @@ describe.each([
   });
 });
 
-describe("blst agrees with noble", () => {
+describe("the implementations agree", () => {
   it("BLS-1: on keys and signatures of any secret and digest", () => {
     const digests = fc.uint8Array({ minLength: 32, maxLength: 32 });
     fc.assert(
@@ -180,7 +204,7 @@ describe("blst agrees with noble", () => {
         const all = seeds.map((seed) => native.sign(secret(seed), digest(9)));
         const aggregate = native.aggregate(all)!;
         expect(toHex(aggregate)).toBe(toHex(nobleBls.aggregate(all)!));
-        for (const bls of [native, nobleBls]) {
+        for (const bls of ALL) {
           expect(bls.verifyAggregate(keys, digest(9), aggregate)).toBe(true);
           expect(bls.verifyAggregate(keys.slice(1), digest(9), aggregate)).toBe(false);
           expect(bls.verifiedSum(keys, digest(9), all)).toEqual(aggregate);
@@ -198,7 +222,7 @@ describe("blst agrees with noble", () => {
         const badSignature = signature.with(s, signature[s]! ^ mask);
         const badKey = key.with(k, key[k]! ^ mask);
         expect(native.signatureToL1(badSignature)).toEqual(nobleBls.signatureToL1(badSignature));
-        for (const bls of [native, nobleBls]) {
+        for (const bls of ALL) {
           expect(bls.verify(key, digest(1), badSignature)).toBe(false);
           expect(bls.verify(badKey, digest(1), signature)).toBe(false);
         }
@@ -211,7 +235,7 @@ describe("blst agrees with noble", () => {
     const victim = bls12_381.G1.Point.fromBytes(key);
     const rogue = bls12_381.G1.Point.BASE.multiply(77n).add(victim.negate()).toBytes(false);
     const forged = native.sign(numberToBytesBE(77n, 32), digest(3));
-    for (const bls of [native, nobleBls]) {
+    for (const bls of ALL) {
       expect(bls.verifyAggregate([key, rogue], digest(3), forged)).toBe(true);
       expect(bls.verify(rogue, digest(3), forged)).toBe(false);
     }

@@ -13,7 +13,7 @@ import { nodeFileSystem } from "../../src/storage/nodeFileSystem.ts";
 
 /** Returns a tab script that replaces the worker's responses, keyed by URL without the query. `null` fails the request. */
 export function forgeResponses(responses: Readonly<Record<string, unknown>>): string {
-  const prelude = `{
+  return inWorker(`{
     const responses = ${JSON.stringify(responses)};
     const realFetch = fetch;
     globalThis.fetch = async (url, init) => {
@@ -21,7 +21,11 @@ export function forgeResponses(responses: Readonly<Record<string, unknown>>): st
       if (body === null) throw new TypeError("Failed to fetch");
       return body === undefined ? realFetch(url, init) : Response.json(body);
     };
-  }`;
+  }`);
+}
+
+/** Returns a tab script that runs `prelude` in the worker, before the worker's own code. */
+export function inWorker(prelude: string): string {
   // The page starts its worker from a blob.
   return `globalThis.Blob = class extends Blob {
     constructor(parts, options) { super([${JSON.stringify(prelude)}, ...parts], options); }

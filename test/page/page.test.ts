@@ -28,7 +28,7 @@ import { Height, NamespaceId } from "../../src/protocol/scalars.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import { sleep, systemClock } from "../../src/runtime/clock.ts";
 import { chromium, startBrowser, type Browser, type Tab } from "./browser.ts";
-import { finalize, forgeNetwork, forgeResponses, forgeWorker, secretKeysOf } from "./forgery.ts";
+import { finalize, forgeNetwork, forgeResponses, forgeWorker, inWorker, secretKeysOf } from "./forgery.ts";
 
 /** End-to-end tests of the page, with a real Chromium, a local network and a short unbonding period. */
 
@@ -240,6 +240,13 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
     const others = committee.members.map((member, index) => ({ ...member, key: nobleBls.publicKey(otherKey(index)) }));
     expect(await prove(byOthers), "another committee's signature").toEqual(atSignatures);
     expect(await prove(byOthers, others), "another committee's signature and keys").toEqual(atEthereum(4));
+  });
+
+  it("verifies a block without WebAssembly", async () => {
+    await inNewTab("blocks/3", inWorker("delete globalThis.WebAssembly;"), async (other) => {
+      expect(await proofOn(other)).toContain("Verified in your browser");
+      expect(other.problems.join()).toContain("without WebAssembly");
+    });
   });
 
   it("never claims that a block is verified while Ethereum is unreachable", async () => {
