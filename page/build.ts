@@ -49,6 +49,7 @@ async function bundle(entry: string): Promise<string> {
     oxc: { jsx: { runtime: "automatic", importSource: "preact" } },
     build: {
       write: false,
+      license: true,
       target: "es2022",
       modulePreload: false,
       chunkSizeWarningLimit: 2_000,
@@ -56,10 +57,13 @@ async function bundle(entry: string): Promise<string> {
     },
   });
   const outputs = Array.isArray(result) ? result : [result];
-  const [chunk] = outputs.flatMap((each) => ("output" in each ? each.output : []));
-  if (chunk?.type !== "chunk") throw new Error(`${entry} was not built`);
+  const [chunk, licenses] = outputs.flatMap((each) => ("output" in each ? each.output : []));
+  if (chunk?.type !== "chunk" || licenses?.type !== "asset") throw new Error(`${entry} was not built`);
+  // The page is passed on as one file, so it has to carry the licences of its libraries. Browsers drop carriage returns
+  // before they hash a script.
+  const notices = String(licenses.source).replaceAll("*/", "* /").replaceAll("\r", "");
   // Escape anything that could close the enclosing script element.
-  return chunk.code.replaceAll(/<(?=\/script|!--)/gi, "\\x3c");
+  return `${chunk.code}/*\n${notices}*/`.replaceAll(/<(?=\/script|!--)/gi, "\\x3c");
 }
 
 const sourceOf = (text: string): string => `'sha256-${createHash("sha256").update(text).digest("base64")}'`;
