@@ -11,6 +11,8 @@ import { fileURLToPath } from "node:url";
 const PAGE = dirname(fileURLToPath(import.meta.url));
 const SOURCES = [PAGE, join(PAGE, "..", "src"), join(PAGE, "..", "contracts", "compiled")];
 const OUTPUT = join(PAGE, "dist");
+/** The package of this library contains no licence text, so this copy comes from its author's repository. */
+const BLS_LICENSE = readFileSync(join(PAGE, "bls-eth-wasm.LICENSE"), "utf8");
 
 interface Page {
   readonly file: string;
@@ -61,7 +63,10 @@ async function bundle(entry: string): Promise<string> {
   if (chunk?.type !== "chunk" || licenses?.type !== "asset") throw new Error(`${entry} was not built`);
   // The page is passed on as one file, so it has to carry the licences of its libraries. Browsers drop carriage returns
   // before they hash a script.
-  const notices = String(licenses.source).replaceAll("*/", "* /").replaceAll("\r", "");
+  const notices = String(licenses.source)
+    .replace(/^## bls-eth-wasm .*/m, (title) => `${title}\n\n${BLS_LICENSE}`)
+    .replaceAll("*/", "* /")
+    .replaceAll("\r", "");
   // Escape anything that could close the enclosing script element.
   return `${chunk.code}/*\n${notices}*/`.replaceAll(/<(?=\/script|!--)/gi, "\\x3c");
 }
@@ -76,7 +81,7 @@ async function buildPage({ file, entry, worker: workerEntry }: Page): Promise<vo
     // The worker inherits this policy, and verifies signatures in WebAssembly.
     `script-src ${sourceOf(page)}${workerEntry === undefined ? "" : " 'wasm-unsafe-eval'"}`,
     `style-src ${sourceOf(style)}`,
-    "worker-src blob:",
+    ...(workerEntry === undefined ? [] : ["worker-src blob:"]),
     "img-src data:",
     // The node narrows this down with an HTTP header. A saved page does so once it knows its endpoints.
     "connect-src http: https: ws: wss:",

@@ -101,6 +101,9 @@ function Form({ market, validator }: FormProps): JSX.Element {
                 value={text}
                 aria-describedby="amount-problem"
                 aria-invalid={problem !== ""}
+                onFocus={({ currentTarget }) => {
+                  currentTarget.select();
+                }}
                 onInput={({ currentTarget }) => {
                   setText(currentTarget.value);
                 }}
@@ -287,7 +290,9 @@ function Review({ market: { terms, yields }, validator, amount, isReady, onFailu
           <dd class="loss">
             {loss(cut(amount, highestPenalty(terms, backMs)))} {symbol}
             <small>
-              {all === undefined ? "You could lose everything." : `From ${date(all)}, you could lose everything.`}
+              {all === undefined
+                ? "You could lose everything."
+                : `This limit rises over time. From ${date(all)}, you could lose everything.`}
             </small>
           </dd>
         </div>

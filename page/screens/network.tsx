@@ -67,7 +67,7 @@ export function NetworkScreen(): JSX.Element {
               <Facts
                 of={[
                   [
-                    "Latest block",
+                    "Latest Crema block",
                     <a key="" href={`#/blocks/${String(posted.height)}`}>
                       {number(posted.height)}
                     </a>,
@@ -197,7 +197,7 @@ function Proven({ feed: { latest, proofFailure, verified } }: { readonly feed: B
         <Icon name="check" />
         <span>
           <b>Verified in your browser.</b> {count} of {members} validators signed the latest block, with{" "}
-          {percent(signed, 0)} of voting power. Two-thirds is enough.{" "}
+          {percent(signed, 0)} of voting power. More than two-thirds is needed.{" "}
           <a href={`#/blocks/${String(latest.height)}`}>See the proof</a>
         </span>
       </p>

@@ -134,7 +134,7 @@ function Stake({ market, holdings, isOwn, onChange }: StakeProps): JSX.Element {
   if (delegations.length === 0 && tickets.length === 0) {
     return (
       <EmptyState
-        title={isOwn ? "You haven’t staked yet" : "This account has no stake"}
+        title={isOwn ? "You have nothing staked" : "This account has no stake"}
         text={`${isOwn ? "You have" : "It has"} ${tokens(balance)} ${symbol}. Delegate some to a validator to earn rewards. Unstaking takes ${span(terms.unbondingMs)}, and you can lose stake if your validator is slashed.`}
       >
         <a class="btn go" href="#/validators">
@@ -166,7 +166,7 @@ function Stake({ market, holdings, isOwn, onChange }: StakeProps): JSX.Element {
         );
       })}
       <dl class="big">
-        <Figure name="Earning rewards" value={stakeValue(earning)} unit={symbol} />
+        <Figure name="Staked and earning" value={stakeValue(earning)} unit={symbol} />
         {staked > earning && <Figure name="Not earning" value={stakeValue(staked - earning)} />}
         <Figure name="Rewards so far" value={rewards(holdings.rewards)} isGain />
         <Figure name="Unbonding" value={totalOf(waiting)} />
@@ -283,7 +283,8 @@ function Delegations({ market, delegations, isOwn, onChange }: DelegationsProps)
         })}
       </Table>
       <p class="small faint under">
-        To switch validators, unstake, wait {span(terms.unbondingMs)}, then delegate again.
+        Rewards are added to your stake, so there’s nothing to claim. To switch validators, unstake, wait{" "}
+        {span(terms.unbondingMs)}, withdraw, then delegate again.
       </p>
       {chosen !== undefined && (
         <Unstake

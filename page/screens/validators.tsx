@@ -81,7 +81,7 @@ export function ValidatorsScreen(): JSX.Element {
     <>
       <Head
         title="Validators"
-        text="Delegate to a validator to earn a share of its rewards. If it signs conflicting votes, it’s slashed: you lose part of your stake. The larger the validator, the bigger the penalty."
+        text="Delegate to a validator to earn a share of its rewards. If it signs conflicting votes, it’s slashed: you lose part of your stake. The larger the validator, the bigger the penalty, up to a limit that rises over time."
       />
       <Loaded answer={market}>{(found) => <List market={{ ...found, uptimes }} />}</Loaded>
     </>

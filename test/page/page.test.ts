@@ -365,7 +365,7 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
     await picture("ticket");
     await tab.activate("Withdraw");
     await tab.see("are back in your wallet");
-    await tab.see("You haven’t staked yet");
+    await tab.see("You have nothing staked");
     expect(await textOf("main")).toMatch(/You have 10,000\.\d\d DEVCREMA/);
   });
 
