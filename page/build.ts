@@ -11,6 +11,8 @@ import { fileURLToPath } from "node:url";
 const PAGE = dirname(fileURLToPath(import.meta.url));
 const SOURCES = [PAGE, join(PAGE, "..", "src"), join(PAGE, "..", "contracts", "compiled")];
 const OUTPUT = join(PAGE, "dist");
+/** The package of this library contains no licence text, so this copy comes from its author's repository. */
+const BLS_LICENSE = readFileSync(join(PAGE, "bls-eth-wasm.LICENSE"), "utf8");
 
 interface Page {
   readonly file: string;
@@ -40,7 +42,7 @@ async function bundle(entry: string): Promise<string> {
     logLevel: "warn",
     resolve: {
       alias: {
-        // WebAssembly would need a weaker security policy. Headers are short, so portable code is fast enough.
+        // The page must also work without WebAssembly. Headers are short, so portable code is fast enough.
         "hash-wasm": join(PAGE, "chain", "keccak.ts"),
         "@adraffy/ens-normalize": join(PAGE, "chain", "withoutNames.ts"),
       },
@@ -49,6 +51,7 @@ async function bundle(entry: string): Promise<string> {
     oxc: { jsx: { runtime: "automatic", importSource: "preact" } },
     build: {
       write: false,
+      license: true,
       target: "es2022",
       modulePreload: false,
       chunkSizeWarningLimit: 2_000,
@@ -56,10 +59,16 @@ async function bundle(entry: string): Promise<string> {
     },
   });
   const outputs = Array.isArray(result) ? result : [result];
-  const [chunk] = outputs.flatMap((each) => ("output" in each ? each.output : []));
-  if (chunk?.type !== "chunk") throw new Error(`${entry} was not built`);
+  const [chunk, licenses] = outputs.flatMap((each) => ("output" in each ? each.output : []));
+  if (chunk?.type !== "chunk" || licenses?.type !== "asset") throw new Error(`${entry} was not built`);
+  // The page is passed on as one file, so it has to carry the licences of its libraries. Browsers drop carriage returns
+  // before they hash a script.
+  const notices = String(licenses.source)
+    .replace(/^## bls-eth-wasm .*/m, (title) => `${title}\n\n${BLS_LICENSE}`)
+    .replaceAll("*/", "* /")
+    .replaceAll("\r", "");
   // Escape anything that could close the enclosing script element.
-  return chunk.code.replaceAll(/<(?=\/script|!--)/gi, "\\x3c");
+  return `${chunk.code}/*\n${notices}*/`.replaceAll(/<(?=\/script|!--)/gi, "\\x3c");
 }
 
 const sourceOf = (text: string): string => `'sha256-${createHash("sha256").update(text).digest("base64")}'`;
@@ -69,9 +78,10 @@ async function buildPage({ file, entry, worker: workerEntry }: Page): Promise<vo
   const style = readFileSync(join(PAGE, "style.css"), "utf8").replaceAll(/\/\*.*?\*\/|\s+/gs, " ");
   const policy = [
     "default-src 'none'",
-    `script-src ${sourceOf(page)}`,
+    // The worker inherits this policy, and verifies signatures in WebAssembly.
+    `script-src ${sourceOf(page)}${workerEntry === undefined ? "" : " 'wasm-unsafe-eval'"}`,
     `style-src ${sourceOf(style)}`,
-    "worker-src blob:",
+    ...(workerEntry === undefined ? [] : ["worker-src blob:"]),
     "img-src data:",
     // The node narrows this down with an HTTP header. A saved page does so once it knows its endpoints.
     "connect-src http: https: ws: wss:",

@@ -28,7 +28,7 @@ import { Height, NamespaceId } from "../../src/protocol/scalars.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import { sleep, systemClock } from "../../src/runtime/clock.ts";
 import { chromium, startBrowser, type Browser, type Tab } from "./browser.ts";
-import { finalize, forgeNetwork, forgeResponses, forgeWorker, secretKeysOf } from "./forgery.ts";
+import { finalize, forgeNetwork, forgeResponses, forgeWorker, inWorker, secretKeysOf } from "./forgery.ts";
 
 /** End-to-end tests of the page, with a real Chromium, a local network and a short unbonding period. */
 
@@ -242,6 +242,13 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
     expect(await prove(byOthers, others), "another committee's signature and keys").toEqual(atEthereum(4));
   });
 
+  it("verifies a block without WebAssembly", async () => {
+    await inNewTab("blocks/3", inWorker("delete globalThis.WebAssembly;"), async (other) => {
+      expect(await proofOn(other)).toContain("Verified in your browser");
+      expect(other.problems.join()).toContain("without WebAssembly");
+    });
+  });
+
   it("never claims that a block is verified while Ethereum is unreachable", async () => {
     const script = `${forgeResponses({ [network.l1Url]: null })};
       new MutationObserver(() => {
@@ -358,7 +365,7 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
     await picture("ticket");
     await tab.activate("Withdraw");
     await tab.see("are back in your wallet");
-    await tab.see("You haven’t staked yet");
+    await tab.see("You have nothing staked");
     expect(await textOf("main")).toMatch(/You have 10,000\.\d\d DEVCREMA/);
   });
 
