@@ -15,7 +15,7 @@ const ROOT = join(import.meta.dirname, "..");
 const RELEASE = join(ROOT, "release");
 /** The container's build context, plus the files that operators need. */
 const SERVER_FILES = [
-  ...["package.json", "package-lock.json", "scripts/postinstall.mjs", "LICENSE"],
+  ...["package.json", "package-lock.json", "tsconfig.json", "scripts/postinstall.mjs", "LICENSE"],
   ...["src", "relayer", "page", "contracts/compiled", "docs/operating", "docs/runbook", "ops"],
 ];
 
