@@ -33,7 +33,7 @@ services:
     healthcheck: &health
       test: ["CMD", "node", "src/cli/main.ts", "health", "--live", "--data-dir", "/var/lib/crema"]
       interval: 30s
-      timeout: 10s
+      timeout: 30s
       retries: 3
       start_period: 30s
   relayer:
@@ -51,19 +51,16 @@ services:
       CREMA_DATA_DIR: /var/lib/crema
       # Lets Prometheus connect. On this address, the dashboard requires a password (dashboardPasswordFile).
       CREMA_HTTP_HOST: 0.0.0.0
-      REDIS_URL: redis://:${REDIS_PASSWORD:?set a password}@redis:6379
+      REDIS_URL: redis://default:${REDIS_PASSWORD:?set a password}@redis:6379
     volumes:
       - relayer:/var/lib/crema
       - ./etc/relayer:/etc/crema:ro
     healthcheck:
       <<: *health
+      # podman-compose 1.0 breaks the quotes in a CMD list.
       test:
-        [
-          "CMD",
-          "node",
-          "-e",
-          "fetch('http://127.0.0.1:9464/healthz').then((r) => process.exit(r.ok ? 0 : 1), () => process.exit(1))",
-        ]
+        - CMD-SHELL
+        - node -e "fetch('http://127.0.0.1:9464/healthz').then((r) => process.exit(Number(!r.ok)))"
   redis:
     image: redis:8
     command:
