@@ -330,6 +330,20 @@ describe("a staker using only the CLI", () => {
     expect(await provider.getTransaction(transaction)).toMatchObject({ nonce: sent });
   });
 
+  it("reads the terms from an L1 node that has no old states", async () => {
+    const oldest = Number(await l1.client.provider.send("eth_blockNumber", [])) - 1;
+    const realFetch = fetch;
+    vi.spyOn(globalThis, "fetch").mockImplementation((url, init) => {
+      if (typeof init?.body !== "string") return realFetch(url, init);
+      // anvil rejects a future block with the same error as a block whose state it lacks.
+      const body = init.body.replace(/(?<=\},")0x[0-9a-f]+(?="\])/g, (tag) =>
+        Number(tag) < oldest ? "0xffffff" : tag,
+      );
+      return realFetch(url, { ...init, body });
+    });
+    expect(await look("validator", "show", "--validator", "1")).toContain("a slash now");
+  });
+
   it("pays only genuine Crema contracts", async () => {
     const other = "0x00000000000000000000000000000000000000ff";
     const code = await l1.client.provider.getCode(l1.book.stakeTable);

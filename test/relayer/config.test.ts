@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 
@@ -39,6 +40,13 @@ describe("configuration", () => {
       env: { ...REQUIRED, CREMA_MIN_TIP_GWEI: "0.000000001", CREMA_FEE_CEILING_GWEI: "2.5" },
     });
     expect([config.minTipGwei, config.feeCeilingGwei]).toEqual([1n, 2_500_000_000n]);
+  });
+
+  it("prints gwei amounts in gwei", () => {
+    const main = join(import.meta.dirname, "../../relayer/main.ts");
+    const env = { ...REQUIRED, CREMA_FEE_CEILING_GWEI: "2.5" };
+    const printed = execFileSync(process.execPath, [main, "config", "print"], { env, encoding: "utf8" });
+    expect(JSON.parse(printed)).toMatchObject({ feeCeilingGwei: "2.5" });
   });
 
   it.each([
