@@ -64,5 +64,6 @@ function describe({ number, timestamp, transactions }: SeenBlock): string {
   const lateMs = Math.max(0, systemClock.wallMs() - timestamp * 1_000);
   // The first transaction in each block is a system transaction.
   const count = transactions.length - 1;
-  return `block ${String(number)} with ${String(count)} transactions confirmed ${String(lateMs)} ms after its timestamp`;
+  const noun = count === 1 ? "transaction" : "transactions";
+  return `block ${String(number)} with ${String(count)} ${noun} confirmed ${String(lateMs)} ms after its timestamp`;
 }

@@ -88,9 +88,10 @@ export async function runScenarios(options: RunOptions): Promise<Report> {
 async function measureSteady(stage: Stage): Promise<Steady> {
   const { say } = stage;
   say(`steady state for ${String(STEADY_BLOCKS)} blocks`);
-  const [active, sinceMs] = [stage.active(), Date.now()];
+  const sinceMs = Date.now();
   await blocks(stage, STEADY_BLOCKS, 2 * STEADY_BLOCKS * 1_000);
-  const steady = steadyOf(confirmationMs(active, sinceMs));
+  // The active sequencer may have changed in the meantime.
+  const steady = steadyOf(stage.chain.sets.flatMap((set) => confirmationMs(set, sinceMs)));
   say(`confirmation adds ${String(steady.p50)} ms (p50) and ${String(steady.p99)} ms (p99) to a block`);
   return steady;
 }
