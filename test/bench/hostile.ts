@@ -225,11 +225,12 @@ async function measure(network: LocalNetwork, { name, attack, target, sink }: Ru
   const roundSeconds = attack.by === "member" ? MEMBER_SECONDS : ROUND_SECONDS;
   const under = async (aim: Aim, users = clients): Promise<Round> => {
     attacker.send({ name, target: { ...target, ...aim, nodes: aim.nodes.slice(0, present.length) } });
-    await experience(users, ATTACK_LEAD_SECONDS);
+    const lead = await experience(users, ATTACK_LEAD_SECONDS);
     const before = await countActs(attacker);
-    const experienced = await experience(users, roundSeconds);
+    const { latenciesMs, lost } = await experience(users, roundSeconds);
     const after = await countActs(attacker);
-    return { ...experienced, actsPerSecond: ((after.acts - before.acts) * 1_000) / (after.atMs - before.atMs) };
+    const actsPerSecond = ((after.acts - before.acts) * 1_000) / (after.atMs - before.atMs);
+    return { latenciesMs, lost: lead.lost + lost, actsPerSecond };
   };
   const [quiet, attacked, flooded]: [Round[], Round[], Round[]] = [[], [], []];
   for (let round = 0; round < rounds; round++) {
@@ -251,7 +252,7 @@ async function measure(network: LocalNetwork, { name, attack, target, sink }: Ru
     p99Attacked: latencyMs(attacked, 0.99),
     p99Flooded: flooded.length > 0 ? latencyMs(flooded, 0.99) : undefined,
     nodesDown,
-    lost: [...attacked, ...flooded].reduce((sum, { lost }) => sum + lost, 0),
+    lost: [...quiet, ...attacked, ...flooded].reduce((sum, { lost }) => sum + lost, 0),
   };
 }
 
