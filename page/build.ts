@@ -11,7 +11,7 @@ import { fileURLToPath } from "node:url";
 const PAGE = dirname(fileURLToPath(import.meta.url));
 const SOURCES = [PAGE, join(PAGE, "..", "src"), join(PAGE, "..", "contracts", "compiled")];
 const OUTPUT = join(PAGE, "dist");
-/** The package of this library contains no licence text, so this copy comes from its author's repository. */
+/** bls-eth-wasm ships no licence text. This one comes from herumi/mcl, the same author's library that it is built on. */
 const BLS_LICENSE = readFileSync(join(PAGE, "bls-eth-wasm.LICENSE"), "utf8");
 
 interface Page {
@@ -61,7 +61,7 @@ async function bundle(entry: string): Promise<string> {
   const outputs = Array.isArray(result) ? result : [result];
   const [chunk, licenses] = outputs.flatMap((each) => ("output" in each ? each.output : []));
   if (chunk?.type !== "chunk" || licenses?.type !== "asset") throw new Error(`${entry} was not built`);
-  // The page is passed on as one file, so it has to carry the licences of its libraries. Browsers drop carriage returns
+  // People share the page as a single file, so it must include the licences of its libraries. Browsers drop carriage returns
   // before they hash a script.
   const notices = String(licenses.source)
     .replace(/^## bls-eth-wasm .*/m, (title) => `${title}\n\n${BLS_LICENSE}`)
