@@ -291,9 +291,14 @@ describe("a staker using only the CLI", () => {
   it("can stop waiting for a transaction without losing track of it", async () => {
     const { provider } = l1.client;
     await provider.send("evm_setAutomine", [false]);
-    const listening = setInterval(() => process.emit("SIGINT"), 500);
-    const stopped = await crema(staker, ...delegate, "7").catch((error: unknown) => error);
-    clearInterval(listening);
+    const mined = await provider.getTransactionCount(staker.address);
+    const running = crema(staker, ...delegate, "7").catch((error: unknown) => error);
+    // An earlier signal would cancel the command before it has sent anything.
+    await expect
+      .poll(() => provider.getTransactionCount(staker.address, "pending"), { timeout: 60_000 })
+      .toBeGreaterThan(mined);
+    process.emit("SIGINT");
+    const stopped = await running;
     expect(stopped).toMatchObject({ name: "NotMinedError", transaction: expect.stringMatching(/^0x/) as unknown });
     await expect(crema(staker, ...delegate, "7")).rejects.toThrow("or you will pay twice");
     await provider.send("evm_setAutomine", [true]);
