@@ -44,6 +44,8 @@ export type Verdict = "valid" | "invalid";
 /** Begins or continues an epoch. */
 export interface Start {
   readonly type: "start";
+  /** The seats of the members that this node has no connection to. */
+  readonly unreachable?: readonly number[];
 }
 
 /** The newest final block. */

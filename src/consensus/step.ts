@@ -31,7 +31,7 @@ export function step(context: Context, state: State, input: Input): Transition {
 function apply(draft: Draft, input: Input): void {
   switch (input.type) {
     case "start":
-      onStart(draft);
+      onStart(draft, input);
       return;
     case "proposal":
       onProposal(draft, input);
