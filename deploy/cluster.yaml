@@ -16,6 +16,7 @@ voteWindow: 64
 
 inlineTotalBytesMax: 786432 # a leader sends shards if whole copies for everyone would exceed this
 shards: [] # one for each member
+freeBytesPerSecond: 800000 # for all traffic without a lease: a quarter of the leases' capacity
 limits:
   transactionBytesMax: 131072
   transactionsMax: 10000

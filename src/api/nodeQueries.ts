@@ -15,8 +15,8 @@ import type { Transaction } from "../protocol/Transaction.ts";
  * promise rejects only if the node fails.
  */
 export interface NodeQueries {
-  /** Offers a transaction to the mempool. A caller that knows its `Transaction.hash` may pass it. */
-  submit(transaction: Transaction, hash?: Hash): Promise<SubmitOutcome>;
+  /** Offers a transaction from the address `sender`. A caller that knows its `Transaction.hash` may pass it. */
+  submit(transaction: Transaction, sender?: string, hash?: Hash): Promise<SubmitOutcome>;
   /** Looks up a transaction by its `Transaction.hash`. */
   transaction(namespace: NamespaceId, hash: Hash): Promise<TransactionPlace>;
   status(): Promise<NodeStatus>;
@@ -53,14 +53,13 @@ export interface NodeQueries {
 
 /** The result of a submission, with the offending values if it was refused. */
 export type SubmitOutcome =
-  | { readonly kind: "accepted" }
+  /** `lease` is the lease whose submitter has signed the transaction. Other nodes are not told. */
+  | { readonly kind: "accepted"; readonly lease?: bigint }
   /** The transaction is already pending, or was finalized within the deduplication window. */
   | { readonly kind: "duplicate"; readonly hash: Hash }
   | { readonly kind: "too-large"; readonly bytes: number; readonly maximum: number }
   | { readonly kind: "invalid"; readonly reason: string }
-  /** Returned only if the cluster restricts namespaces, which it does not by default. */
-  | { readonly kind: "unknown-namespace"; readonly namespace: NamespaceId }
-  /** There are more transactions than the chain can carry. */
+  /** There are more transactions than the chain can carry, or than it carries for free. */
   | { readonly kind: "overloaded"; readonly retryAfterMs: number }
   /** The node is not accepting transactions because it is starting, catching up or stopping. */
   | { readonly kind: "not-ready"; readonly reason: string; readonly retryAfterMs: number };

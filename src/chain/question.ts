@@ -98,7 +98,6 @@ const OUTCOMES = [
   "duplicate",
   "too-large",
   "invalid",
-  "unknown-namespace",
   "overloaded",
   "not-ready",
 ] as const satisfies readonly SubmitOutcome["kind"][];
@@ -236,7 +235,6 @@ function writeOutcome(writer: Writer, outcome: SubmitOutcome): void {
   if (outcome.kind === "invalid" || outcome.kind === "not-ready") {
     writer.text(outcome.reason, REASON_BYTES_MAX);
   }
-  if (outcome.kind === "unknown-namespace") writer.u64(outcome.namespace);
   if (outcome.kind === "overloaded" || outcome.kind === "not-ready") {
     writer.u32(Math.min(outcome.retryAfterMs, RETRY_AFTER_MS_MAX));
   }
@@ -258,8 +256,6 @@ function readOutcome(reader: Reader): SubmitOutcome {
       return { kind, bytes: reader.u32(), maximum: reader.u32() };
     case "invalid":
       return { kind, reason: reason() };
-    case "unknown-namespace":
-      return { kind, namespace: NamespaceId(reader.u64()) };
     case "overloaded":
       return { kind, retryAfterMs: retryAfterMs() };
     case "not-ready":

@@ -15,6 +15,7 @@ import { step, type Transition } from "../consensus/step.ts";
 import type { Bls } from "../crypto/bls.ts";
 import type { Hash } from "../crypto/hash.ts";
 import type { L1View } from "../l1/l1View.ts";
+import type { Bandwidth } from "../mempool/bandwidth.ts";
 import type { LeaseBook } from "../mempool/leases.ts";
 import * as Mempool from "../mempool/mempool.ts";
 import { keysOf } from "../mempool/openPayload.ts";
@@ -82,6 +83,7 @@ export interface EnginePorts {
   readonly voteLog: VoteLog;
   readonly mempool: Mempool.Mempool;
   readonly leases: LeaseBook;
+  readonly bandwidth: Pick<Bandwidth, "finalized">;
   readonly budget: BlockBudget;
   readonly mesh: Mesh;
   readonly fetcher: Fetcher;
@@ -296,7 +298,9 @@ export class RunningEpoch {
     this.#onL1Change();
     this.#indexer.read();
     entered(this);
-    this.#feed({ type: "start" });
+    const connected = new Set([this.#ports.mesh.self, ...this.#ports.mesh.connected()]);
+    const unreachable = this.members.peers.flatMap((peer, seat) => (connected.has(peer) ? [] : [seat]));
+    this.#feed({ type: "start", unreachable });
     try {
       return await ended;
     } finally {
@@ -468,13 +472,13 @@ export class RunningEpoch {
 
   /** Removes the transactions of final blocks from the pool, and stores the blocks in order. */
   #finalized(output: Finalized): void {
-    const { leases, mempool, config, budget, mesh } = this.#ports;
+    const { leases, bandwidth, mempool, config, budget, mesh } = this.#ports;
     const unopened: Header.Header[] = [];
     const contents = new Map<Hash, Contents>();
     for (const header of output.headers) {
       const opened = this.#payloads.opened(Header.hash(header));
       const { timestamp } = header;
-      leases.finalized({ timestamp, leased: opened?.leased ?? [] }, ({ namespace, hash }) => {
+      const paid = leases.finalized({ timestamp, leased: opened?.leased ?? [] }, ({ namespace, hash }) => {
         return !mempool.included.has(Mempool.keyOf(namespace, hash));
       });
       if (opened === undefined) {
@@ -482,6 +486,7 @@ export class RunningEpoch {
         continue;
       }
       contents.set(Header.hash(header), opened.namespaces);
+      bandwidth.finalized(opened, paid);
       budget.carried(Mempool.markIncluded(mempool, keysOf(opened), mesh.self));
       if (isCrowded(opened, config.limits)) Mempool.countCrowded(mempool);
     }

@@ -97,12 +97,12 @@ export class NodeChannel implements GatewayHost {
     return this.#ask({ type: "metrics" });
   }
 
-  async submit(transaction: Transaction): Promise<SubmitOutcome> {
+  async submit(transaction: Transaction, sender: string): Promise<SubmitOutcome> {
     const bytes = creditOf(transaction);
     if (this.#submittedBytes + bytes > CREDIT_BYTES) return { kind: "overloaded", retryAfterMs: RETRY_AFTER_MS };
     this.#submittedBytes += bytes;
     try {
-      return await this.#ask({ type: "submit", transaction });
+      return await this.#ask({ type: "submit", transaction, sender });
     } finally {
       this.#submittedBytes -= bytes;
     }
@@ -163,7 +163,7 @@ function answer(host: GatewayHost, request: ChannelRequest): Promise<unknown> {
     case "poll":
       return host.poll(request.from, request.evidence);
     case "submit":
-      return host.submit(request.transaction);
+      return host.submit(request.transaction, request.sender);
     case "committee":
       return host.committee(request.id);
     case "restore-payload":

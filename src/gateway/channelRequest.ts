@@ -8,7 +8,7 @@ export type ChannelRequest =
   /** The first request. */
   | { readonly type: "settings" }
   | { readonly type: "poll"; readonly from: Height; readonly evidence: number }
-  | { readonly type: "submit"; readonly transaction: Transaction }
+  | { readonly type: "submit"; readonly transaction: Transaction; readonly sender: string }
   | { readonly type: "committee"; readonly id: CommitteeId }
   | { readonly type: "restore-payload"; readonly height: Height }
   | { readonly type: "metrics" }
@@ -44,6 +44,7 @@ export function encodeRequest({ number, request }: NumberedRequest): Uint8Array 
       break;
     case "submit":
       writer.u64(request.transaction.namespace).bytes(request.transaction.envelope);
+      writer.text(request.sender, TEXT_BYTES_MAX);
       break;
     case "committee":
       writer.u64(request.id);
@@ -77,7 +78,8 @@ function read(reader: Reader, type: ChannelRequest["type"], transactionBytesMax:
       return { type, from: Height(reader.u64()), evidence: reader.u32() };
     case "submit": {
       const namespace = NamespaceId(reader.u64());
-      return { type, transaction: { namespace, envelope: reader.bytes(transactionBytesMax) } };
+      const transaction = { namespace, envelope: reader.bytes(transactionBytesMax) };
+      return { type, transaction, sender: reader.text(TEXT_BYTES_MAX) };
     }
     case "committee":
       return { type, id: CommitteeId(reader.u64()) };

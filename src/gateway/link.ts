@@ -29,7 +29,8 @@ export interface NodeUpdate {
 export interface NodeLink {
   /** Long-polls for blocks at or above `from`, for at most `LONG_POLL_MS`. */
   poll(from: Height, evidence: number): Promise<NodeUpdate>;
-  submit(transaction: Transaction): Promise<SubmitOutcome>;
+  /** `sender` is the user's address. */
+  submit(transaction: Transaction, sender: string): Promise<SubmitOutcome>;
   committee(id: CommitteeId): Promise<Committee.Committee | undefined>;
   /** Fetches a missing or corrupt payload from other nodes. Resolves to the block with the payload's new location. */
   restorePayload(height: Height): Promise<FinalBlock | undefined>;

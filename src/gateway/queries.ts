@@ -31,10 +31,11 @@ export function createQueries(ports: FollowerPorts, follower: Follower): NodeQue
 
   async function submit(
     transaction: Transaction.Transaction,
+    sender = "",
     hash = Transaction.hash(transaction),
   ): Promise<SubmitOutcome> {
     if (archive.placeOf(transaction.namespace, hash) !== undefined) return { kind: "duplicate", hash };
-    const outcome = await node.submit(transaction);
+    const outcome = await node.submit(transaction, sender);
     if (outcome.kind === "accepted" || outcome.kind === "duplicate") pending.add(keyOf(transaction.namespace, hash));
     keepNewest(pending, PENDING_MAX);
     return outcome;

@@ -32,6 +32,7 @@ export function localClusterConfig(
     voteWindow: 64,
     inlineTotalBytesMax: 768 * 1024,
     shards: [],
+    freeBytesPerSecond: 800_000,
     limits: {
       // A rollup submits an entire block as one transaction.
       transactionBytesMax: 2 * 1024 * 1024,

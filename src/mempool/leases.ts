@@ -27,6 +27,7 @@ export interface LeasedBlock {
 
 /** LEASE-8: the queue for a leased submission, and the time at which its authorization expires. */
 export interface Claim {
+  readonly lease: Lease;
   readonly source: string;
   readonly untilMs: bigint;
 }
@@ -102,7 +103,7 @@ export class LeaseBook {
       const remedy = "sign with the key that the lease names on L1, or change it with Leases.setSubmitter";
       return { ok: false, reason: `the submitter of ${name} did not sign this: ${remedy}` };
     }
-    return { ok: true, claim: { source: sourceOf(use.lease), untilMs: use.expiryMs } };
+    return { ok: true, claim: { lease: account.lease, source: sourceOf(use.lease), untilMs: use.expiryMs } };
   }
 
   #isSigned(
@@ -118,9 +119,13 @@ export class LeaseBook {
   /**
    * LEASE-9: drains the buckets for a final block. `isNew` returns whether a transaction appears for the first time. A
    * dishonest leader may have forged transactions, so a bucket goes negative only after a signature check. Each block
-   * causes at most one check per lease.
+   * causes at most one check per lease. Returns the transactions that were charged to a lease.
    */
-  finalized({ timestamp, leased }: LeasedBlock, isNew: (transaction: LeasedTransaction) => boolean): void {
+  finalized(
+    { timestamp, leased }: LeasedBlock,
+    isNew: (transaction: LeasedTransaction) => boolean,
+  ): LeasedTransaction[] {
+    const charged: LeasedTransaction[] = [];
     this.#filledMs += fillMs(this.#newestMs ?? timestamp, timestamp);
     this.#newestMs = timestamp;
     const checked = new Set<bigint>();
@@ -137,7 +142,9 @@ export class LeaseBook {
       if (rest < 0 && !this.#isSigned(account, transaction, opened.data, opened.use)) continue;
       account.level = rest;
       account.filledMs = this.#filledMs;
+      charged.push(transaction);
     }
+    return charged;
   }
 
   /**

@@ -200,6 +200,12 @@ export function hashOf(pool: Mempool, envelope: Uint8Array): Hash | undefined {
   return found !== undefined && Buffer.compare(found.envelope, envelope) === 0 ? found.hash : undefined;
 }
 
+/** Whether a transaction is pending, as far as `hashOf` can tell. The same envelope in another namespace does not count. */
+export function has(pool: Mempool, { namespace, envelope }: Transaction): boolean {
+  const hash = hashOf(pool, envelope);
+  return hash !== undefined && pool.entries.has(keyOf(namespace, hash));
+}
+
 /** The space available in a block. */
 export interface Room {
   /** The byte budget. Transactions larger than the whole budget are not charged to it, which leaves room for others. */

@@ -19,6 +19,7 @@ import { LateEvidence, type Fork } from "../forks/lateEvidence.ts";
 import { ResumeCollector } from "../forks/resumption.ts";
 import type { L1View } from "../l1/l1View.ts";
 import type { NodeQueries, NodeStatus, ResumeRefusal, ResumeRequest, SubmitOutcome } from "../api/nodeQueries.ts";
+import { Bandwidth } from "../mempool/bandwidth.ts";
 import { LeaseBook } from "../mempool/leases.ts";
 import * as Mempool from "../mempool/mempool.ts";
 import { keysOf, openPayload } from "../mempool/openPayload.ts";
@@ -128,6 +129,7 @@ export class Core {
   readonly #options: CoreOptions;
   readonly #mempool: Mempool.Mempool;
   readonly #leases: LeaseBook;
+  readonly #bandwidth: Bandwidth;
   readonly #budget: BlockBudget;
   readonly #mesh: Mesh;
   readonly #fetcher: Fetcher;
@@ -161,6 +163,7 @@ export class Core {
     const { limits } = options.config;
     this.#mempool = Mempool.createMempool(limitsFor(options.mempool ?? Mempool.DEFAULT_LIMITS, limits));
     this.#leases = new LeaseBook(Genesis.hash(options.config));
+    this.#bandwidth = new Bandwidth(clock, options.config.freeBytesPerSecond);
     this.#budget = new BlockBudget(clock, limits.payloadBytesMax);
     this.#peers = new CommitteePeers(transport);
     this.#mesh = new Mesh({
@@ -414,10 +417,11 @@ export class Core {
     const { chain, voteLog, sync, late } = this.#expectOpened();
     if (this.#mustRemember) await this.#rememberNewest();
     this.#mustRemember = false;
+    this.#bandwidth.shareAmong(members.committee.members.length);
     const ending = await runEpoch(
       {
         ...{ clock, logger, config, domain, tuning, bls, l1, chain, voteLog, observer },
-        ...{ mempool: this.#mempool, leases: this.#leases, budget: this.#budget },
+        ...{ mempool: this.#mempool, leases: this.#leases, bandwidth: this.#bandwidth, budget: this.#budget },
         ...{ mesh: this.#mesh, fetcher: this.#fetcher, forwarding: this.#forwarding },
         signer: expectPresent(seatedSigner(this.#signers, members.committee.members), "the signer of a member"),
         store: (final, stop) => store(sync, final, final.headers.at(-1)?.height ?? chain.height, stop),
@@ -742,22 +746,25 @@ export class Core {
     return { kind: "submitted", outcome: await this.#submitLocally(question.transaction, from) };
   }
 
-  /** Submits a user's transaction. All users share one quota (GATE-3). */
-  async submit(transaction: Transaction): Promise<SubmitOutcome> {
+  /** Submits a transaction from the user at the address `sender`. All users share one quota (GATE-3). */
+  async submit(transaction: Transaction, sender?: string): Promise<SubmitOutcome> {
+    const { self } = this.#mesh;
     // Catching up can take hours, and a transaction queued here would not be included in the meantime.
-    if (!this.#isFollowing && !this.#isCatchingUp) return this.#submitLocally(transaction);
+    if (!this.#isFollowing && !this.#isCatchingUp) return this.#submitLocally(transaction, self, sender);
     const outcome = await this.#relay(transaction);
-    if (outcome.kind === "accepted") this.#addToMempool(transaction, this.#mesh.self);
-    return outcome;
+    if (outcome.kind !== "accepted") return outcome;
+    // The member that accepted the transaction has already charged for it.
+    const kept = this.#addToMempool(transaction, self, { find: () => () => undefined });
+    return kept.kind === "accepted" ? kept : outcome;
   }
 
-  #submitLocally(transaction: Transaction, payer = this.#mesh.self): Promise<SubmitOutcome> {
+  #submitLocally(transaction: Transaction, payer = this.#mesh.self, sender?: string): Promise<SubmitOutcome> {
     const reason = this.#isFollowing ? "this node is not in the committee" : NOT_READY[this.stage()];
     if (reason !== undefined) return Promise.resolve({ kind: "not-ready", reason, retryAfterMs: RETRY_AFTER_MS });
     return new Promise((resolve) => {
       // Use the "block" class, because "bulk" work can be dropped silently.
       const isTaken = this.#mesh.work(payer, "block", transaction.envelope.length, () => {
-        const outcome = this.#addToMempool(transaction, payer);
+        const outcome = this.#addToMempool(transaction, payer, this.#bandwidth, sender);
         if (outcome.kind === "accepted") this.#epoch?.wake();
         resolve(outcome);
       });
@@ -766,14 +773,20 @@ export class Core {
   }
 
   /** Adds a transaction to the mempool and forwards it to leaders until one includes it. */
-  #addToMempool(transaction: Transaction, payer: PeerId): SubmitOutcome {
+  #addToMempool(
+    transaction: Transaction,
+    payer: PeerId,
+    bandwidth: Pick<Bandwidth, "find">,
+    sender?: string,
+  ): SubmitOutcome {
     const { clock } = this.#ports;
     const { limits } = this.#options.config;
-    const ports = { clock, limits, mempool: this.#mempool, leases: this.#leases, budget: this.#budget };
-    const outcome = submit(ports, transaction, payer);
+    const ports = { clock, limits, mempool: this.#mempool, leases: this.#leases, budget: this.#budget, bandwidth };
+    const outcome = submit(ports, transaction, payer, sender);
     if (outcome.kind !== "accepted") return outcome;
-    this.#forwarding.submitted(outcome.transaction);
-    return { kind: "accepted" };
+    const { transaction: hashed, ...accepted } = outcome;
+    this.#forwarding.submitted(hashed);
+    return accepted;
   }
 
   /** Sends a transaction to a node that is in the committee. */

@@ -58,7 +58,7 @@ export function createNodeLink(
       const status = core.status();
       return { ...found, evidence: entries, status, health: health(status), resume };
     },
-    submit: (transaction) => core.submit(transaction),
+    submit: (transaction, sender) => core.submit(transaction, sender),
     committee: (id) => core.committee(id),
     restorePayload: (height) => core.restorePayload(height),
     metrics: () => registry.metrics(),

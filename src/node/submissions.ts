@@ -1,4 +1,5 @@
 import type { SubmitOutcome } from "../api/nodeQueries.ts";
+import type { Bandwidth } from "../mempool/bandwidth.ts";
 import type { LeaseBook } from "../mempool/leases.ts";
 import type { BlockBudget } from "../engine/building/blockBudget.ts";
 import * as Mempool from "../mempool/mempool.ts";
@@ -27,15 +28,22 @@ export interface SubmissionPorts {
   readonly mempool: Mempool.Mempool;
   readonly leases: LeaseBook;
   readonly budget: Pick<BlockBudget, "bytes" | "recentBytes">;
+  readonly bandwidth: Pick<Bandwidth, "find">;
 }
 
-export type Accepted = { readonly kind: "accepted"; readonly transaction: Mempool.HashedTransaction };
+export type Accepted = Extract<SubmitOutcome, { kind: "accepted" }> & {
+  readonly transaction: Mempool.HashedTransaction;
+};
 
-/** Adds a user's transaction to the mempool, or returns why it was rejected. All users share the queue `source`. */
+/**
+ * Adds a user's transaction to the mempool, or returns why it was rejected. All users share the queue `source`, and
+ * `sender` tells them apart.
+ */
 export function submit(
-  { clock, limits, mempool, leases, budget }: SubmissionPorts,
+  { clock, limits, mempool, leases, budget, bandwidth }: SubmissionPorts,
   transaction: Transaction.Transaction,
   source: PeerId,
+  sender: string = source,
 ): Accepted | Exclude<SubmitOutcome, { kind: "accepted" }> {
   const { envelope, namespace } = transaction;
   const { transactionBytesMax: maximum } = limits;
@@ -54,12 +62,17 @@ export function submit(
   const shared = Math.max(Math.min(budget.bytes / 2, ROOM_BYTES), budget.recentBytes);
   // Only one large transaction may be pending at a time.
   const room = envelope.length > LARGE_BYTES ? 1 : shared;
-  const isFull = claimed.claim === undefined && Mempool.waitingBytes(mempool, queue.source) >= room;
+  const lease = claimed.claim?.lease;
+  const waitingBytes = Mempool.waitingBytes(mempool, queue.source);
+  const charge = bandwidth.find({ sender, bytes: envelope.length, lease, waitingBytes });
+  const isFull = charge === undefined || (lease === undefined && waitingBytes >= room);
   // A transaction that is already pending needs no extra space.
-  if (isFull && Mempool.hashOf(mempool, envelope) === undefined) return overloaded();
+  if (isFull && !Mempool.has(mempool, transaction)) return overloaded();
   const hashed = { ...transaction, hash: Transaction.hash(transaction) };
   const refusal = Mempool.add(mempool, hashed, queue.source, clock.monotonicMs(), queue.untilMs);
-  return refusal === undefined ? { kind: "accepted", transaction: hashed } : outcomeOf(refusal);
+  if (refusal !== undefined) return outcomeOf(refusal);
+  charge?.();
+  return { kind: "accepted", transaction: hashed, ...(lease && { lease: lease.id }) };
 }
 
 function queueOf(source: PeerId, { envelope, namespace }: Transaction.Transaction): string {
@@ -86,7 +99,7 @@ function outcomeOf(refusal: Mempool.Refusal): Exclude<SubmitOutcome, { kind: "ac
 
 /** Adds transactions that a member has forwarded. Returns whether any is new, or undefined if one is malformed. */
 export function acceptForwarded(
-  { clock, mempool, leases }: Omit<SubmissionPorts, "budget">,
+  { clock, mempool, leases }: Omit<SubmissionPorts, "budget" | "bandwidth">,
   transactions: readonly Transaction.Transaction[],
   from: PeerId,
 ): boolean | undefined {

@@ -67,6 +67,8 @@ const schema = z.strictObject({
   shards: z
     .array(z.strictObject({ members: positive.max(SEATS_MAX), shards: positive.max(SHARDS_LIMIT) }))
     .max(SEATS_MAX),
+  /** FREE-1: the bandwidth for traffic without a lease, in the whole network. */
+  freeBytesPerSecond: positive,
   limits: limitsSchema,
 });
 

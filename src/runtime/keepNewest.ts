@@ -11,3 +11,10 @@ export function keepNewest<K>(entries: Entries<K>, sizeMax: number): void {
     entries.delete(oldest);
   }
 }
+
+/** Sets an entry as the map's newest, and then keeps at most `sizeMax`. */
+export function setNewest<K, V>(entries: Map<K, V>, key: K, value: V, sizeMax: number): void {
+  entries.delete(key);
+  entries.set(key, value);
+  keepNewest(entries, sizeMax);
+}

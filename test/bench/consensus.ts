@@ -15,7 +15,7 @@ import { VALIDATORS_MAX, VALIDATORS_MIN } from "../../src/localnet/options.ts";
 import { sleep, systemClock } from "../../src/runtime/clock.ts";
 import { systemRandom } from "../../src/runtime/random.ts";
 import { commandLine, positive } from "../support/commandLine.ts";
-import { onNetwork } from "./onNetwork.ts";
+import { onNetwork, UNLIMITED } from "./onNetwork.ts";
 import { payloadName, payloadSize, transactionBytes } from "./payloads.ts";
 import { usageOf } from "./usage.ts";
 
@@ -157,6 +157,7 @@ await onNetwork(
     validators,
     seconds,
     clusterChanges: {
+      ...UNLIMITED,
       ...(pauseMs === undefined ? {} : { emptyBlockDelayMs: pauseMs }),
       limits: {
         transactionBytesMax: 128 * 1024,

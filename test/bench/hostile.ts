@@ -4,8 +4,8 @@
  * drift in the machine's speed.
  *
  * Users submit small transactions at a steady rate, through every gateway that is not under attack. If a gateway is
- * flooded, `p99Flooded` is then measured for users who have no other. A dishonest member
- * replaces its validator, which is therefore silent during the baseline. Latency runs from submission to verified
+ * flooded, `p99Flooded` is then measured for users who have no other, and `p99FloodedLease` for such users with a
+ * lease. A dishonest member replaces its validator, which is therefore silent during the baseline. Latency runs from submission to verified
  * finality.
  */
 import { fork, type ChildProcess } from "node:child_process";
@@ -44,9 +44,8 @@ const ROUND_SECONDS = 4;
 const MEMBER_SECONDS = 8;
 /** An accepted transaction counts as lost if it is not final within this time. */
 const LOST_MS = 20_000;
-/** Below this p99, the network has recovered from the previous attack. A slow machine may never get there. */
-const CALM_MS = 500;
-const CALM_ATTEMPTS = 5;
+const RECOVERY_MS = 90_000;
+const POLL_MS = 100;
 /** How long an attack runs before the measurement starts. */
 const ATTACK_LEAD_SECONDS = 1;
 const HEALTH_TIMEOUT_MS = 5_000;
@@ -109,11 +108,14 @@ async function experience(clients: readonly Client[], forSeconds: number): Promi
   return { latenciesMs, lost };
 }
 
+/** Waits until no transaction of the last attack is pending, so that its damage does not count as the baseline. */
 async function untilCalm(clients: readonly Client[]): Promise<void> {
-  for (let attempt = 0; attempt < CALM_ATTEMPTS; attempt++) {
-    const round = await experience(clients, 1);
-    if (round.lost > 0) throw new Error("the network has not recovered from the last attack");
-    if (latencyMs([round], 0.99) < CALM_MS) return;
+  const deadlineMs = systemClock.monotonicMs() + RECOVERY_MS;
+  for (const client of clients) {
+    while ((await client.status()).mempool.transactions > 0) {
+      if (systemClock.monotonicMs() > deadlineMs) throw new Error("the network has not recovered from the last attack");
+      await sleep(systemClock, POLL_MS);
+    }
   }
 }
 
@@ -186,8 +188,8 @@ function gatewayFaults(validators: readonly LocalValidator[]): number {
 }
 
 /** A client that knows only the attacked gateway. */
-function alone(network: LocalNetwork): Promise<Client> {
-  return network.client(0, { endpoints: [lastOf(network).apiUrl] });
+function alone(network: LocalNetwork, hasLease: boolean): Promise<Client> {
+  return network.client(0, { endpoints: [lastOf(network).apiUrl], ...(!hasLease && { leases: [] }) });
 }
 
 interface Round extends Experience {
@@ -218,13 +220,14 @@ async function measure(network: LocalNetwork, { name, attack, target, sink }: Ru
     await sleep(systemClock, network.cluster.skipTimeoutMs);
   }
   await Promise.all(present.map(untilReady));
-  const clients = await Promise.all(served.map((_, first) => network.client(first)));
-  const [[attacker]] = await Promise.all([start("attacker.ts"), untilCalm(clients)]);
+  const clients = await Promise.all(served.map((_, first) => network.client(first, { leases: [] })));
+  const [attacker] = await start("attacker.ts");
   const faultsBefore = gatewayFaults(present);
   const rounds = attack.by === "member" ? 1 : Math.ceil(seconds / ROUND_SECONDS);
   const roundSeconds = attack.by === "member" ? MEMBER_SECONDS : ROUND_SECONDS;
   const under = async (aim: Aim, users = clients): Promise<Round> => {
     attacker.send({ name, target: { ...target, ...aim, nodes: aim.nodes.slice(0, present.length) } });
+    if (aim === sink) await untilCalm(users);
     const lead = await experience(users, ATTACK_LEAD_SECONDS);
     const before = await countActs(attacker);
     const { latenciesMs, lost } = await experience(users, roundSeconds);
@@ -237,7 +240,9 @@ async function measure(network: LocalNetwork, { name, attack, target, sink }: Ru
     quiet.push(await under(sink));
     attacked.push(await under(target));
   }
-  if (attack.onGateway === "flood") flooded.push(await under(target, [await alone(network)]));
+  for (const hasLease of attack.onGateway === "flood" ? [false, true] : []) {
+    flooded.push(await under(target, [await alone(network, hasLease)]));
+  }
   attacker.disconnect();
   await once(attacker, "exit");
   const nodesDown = (await raise(network, present)) + gatewayFaults(present) - faultsBefore;
@@ -250,7 +255,8 @@ async function measure(network: LocalNetwork, { name, attack, target, sink }: Ru
     p50Attacked: latencyMs(attacked, 0.5),
     p99Quiet: latencyMs(quiet, 0.99),
     p99Attacked: latencyMs(attacked, 0.99),
-    p99Flooded: flooded.length > 0 ? latencyMs(flooded, 0.99) : undefined,
+    p99Flooded: flooded[0] && latencyMs([flooded[0]], 0.99),
+    p99FloodedLease: flooded[1] && latencyMs([flooded[1]], 0.99),
     nodesDown,
     lost: [...quiet, ...attacked, ...flooded].reduce((sum, { lost }) => sum + lost, 0),
   };
@@ -261,12 +267,13 @@ await onNetwork(
     validators: VALIDATORS,
     seconds: chosen.length * (3 * seconds + 3 * MEMBER_SECONDS + LOST_MS / 1_000),
     clusterChanges: {},
+    leasedNamespaces: [NamespaceId(NAMESPACE)],
   },
   async (network, control) => {
     const target = await targetOf(network);
     const member = expectPresent(target.nodes.at(-1), "the dishonest member").id;
     const [, sink] = await start<Aim>("sink.ts", [target.genesis, member, String(VALIDATORS)]);
-    await experience([await network.client(0)], WARM_UP_SECONDS);
+    await experience([await network.client(0, { leases: [] })], WARM_UP_SECONDS);
     for (const name of chosen) {
       control.signal.throwIfAborted();
       const attack = expectPresent(ATTACKS[name], "an attack");

@@ -10,7 +10,10 @@ const POLL_MS = 100;
 /** Time allowed for startup and shutdown. A run that exceeds it fails instead of hanging. */
 const OVERHEAD_SECONDS = 120;
 
-interface Run {
+/** Lifts the limit on traffic without a lease (FREE-1), for benchmarks of what the machine can carry. */
+export const UNLIMITED: Partial<ClusterConfig> = { freeBytesPerSecond: 1e9 };
+
+interface Run extends Pick<BringUp, "leasedNamespaces"> {
   readonly validators: number;
   readonly seconds: number;
   readonly clusterChanges: Partial<ClusterConfig>;
@@ -18,7 +21,7 @@ interface Run {
 
 /** Starts a local network, prints the result of `measure` as JSON if there is one, and exits. */
 export function onNetwork(
-  { validators, seconds, clusterChanges }: Run,
+  { validators, seconds, clusterChanges, leasedNamespaces = [] }: Run,
   measure: (network: LocalNetwork, control: AbortController) => Promise<object | undefined>,
 ): Promise<never> {
   return withProcesses(validators, seconds, async (common, control) => {
@@ -28,6 +31,7 @@ export function onNetwork(
       isRelayed: false,
       savesL1: false,
       clusterChanges,
+      leasedNamespaces,
     });
     await Promise.all(network.validators.map(({ apiUrl }) => untilReady(apiUrl, control.signal)));
     common.progress.step();

@@ -23,7 +23,7 @@ import { systemRandom } from "../../src/runtime/random.ts";
 import type { Client } from "../../src/sdk/client.ts";
 import { BusyError, SdkError, TimeoutError } from "../../src/sdk/errors.ts";
 import { commandLine, positive } from "../support/commandLine.ts";
-import { onNetwork } from "./onNetwork.ts";
+import { onNetwork, UNLIMITED } from "./onNetwork.ts";
 import { cpuSecondsOf, yieldTo } from "./usage.ts";
 
 const WARM_UP_MS = 5_000;
@@ -153,4 +153,4 @@ async function measure(network: LocalNetwork, control: AbortController): Promise
   };
 }
 
-await onNetwork({ ...values, seconds: values.seconds + LOST_MS / 1_000, clusterChanges: {} }, measure);
+await onNetwork({ ...values, seconds: values.seconds + LOST_MS / 1_000, clusterChanges: UNLIMITED }, measure);

@@ -130,6 +130,7 @@ export function configOf(options: Options): ClusterConfig.ClusterConfig {
     voteWindow: options.voteWindow ?? 4,
     inlineTotalBytesMax: 0,
     shards: [],
+    freeBytesPerSecond: 1_000_000_000,
     limits: { transactionBytesMax: 1_000, transactionsMax: 10, namespacesMax: 10, payloadBytesMax: 10_000 },
   });
 }

@@ -55,7 +55,7 @@ const LOGGED: readonly VoteLogEntry["record"][] = [
 const GATEWAY_REQUESTS: readonly GatewayRequest.ChannelRequest[] = [
   { type: "settings" },
   { type: "poll", from: Height(7n), evidence: 3 },
-  { type: "submit", transaction },
+  { type: "submit", transaction, sender: "192.0.2.1" },
   { type: "committee", id: CommitteeId(2n) },
   { type: "restore-payload", height: Height(7n) },
   { type: "metrics" },

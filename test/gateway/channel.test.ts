@@ -48,12 +48,12 @@ describe("the channel between gateway and node", () => {
     const node = new NodeChannel(here);
     const submitted: Promise<SubmitOutcome>[] = [];
     const credit = Math.floor(CREDIT_BYTES / (transactionBytesMax + 1_024));
-    for (let i = 0; i < credit; i++) submitted.push(node.submit(full));
-    expect(await node.submit(full)).toMatchObject({ kind: "overloaded", retryAfterMs: 1_000 });
+    for (let i = 0; i < credit; i++) submitted.push(node.submit(full, "user"));
+    expect(await node.submit(full, "user")).toMatchObject({ kind: "overloaded", retryAfterMs: 1_000 });
     while (answers.length < credit) await turn();
     for (const answer of answers.splice(0)) answer({ kind: "accepted" });
     expect(new Set((await Promise.all(submitted)).map(({ kind }) => kind))).toEqual(new Set(["accepted"]));
-    void node.submit(full);
+    void node.submit(full, "user");
     while (answers.length === 0) await turn();
     expect(there.destroyed).toBe(false);
   });
@@ -86,7 +86,7 @@ describe("the channel between gateway and node", () => {
   it("reports a failed request and still serves the next one", async () => {
     const node = new NodeChannel(here);
     await expect(node.metrics()).rejects.toThrow("disk");
-    const outcome = node.submit({ namespace: NamespaceId(1n), envelope: Uint8Array.of(0) });
+    const outcome = node.submit({ namespace: NamespaceId(1n), envelope: Uint8Array.of(0) }, "user");
     while (answers.length === 0) await turn();
     answers[0]?.({ kind: "accepted" });
     expect(await outcome).toEqual({ kind: "accepted" });

@@ -37,7 +37,6 @@ const OUTCOMES: readonly SubmitOutcome[] = [
   { kind: "duplicate", hash: block },
   { kind: "too-large", bytes: 9, maximum: 8 },
   { kind: "invalid", reason: "no envelope" },
-  { kind: "unknown-namespace", namespace: NamespaceId(4n) },
   { kind: "overloaded", retryAfterMs: 60_000 },
   { kind: "not-ready", reason: "", retryAfterMs: 1 },
 ];

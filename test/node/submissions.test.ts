@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 
+import { Bandwidth } from "../../src/mempool/bandwidth.ts";
 import { LeaseBook } from "../../src/mempool/leases.ts";
 import * as Mempool from "../../src/mempool/mempool.ts";
 import {
@@ -33,6 +34,7 @@ function portsOf(limits = Mempool.DEFAULT_LIMITS): SubmissionPorts {
   return {
     clock,
     leases,
+    bandwidth: new Bandwidth(clock, config.freeBytesPerSecond),
     limits: config.limits,
     mempool: Mempool.createMempool(limits),
     budget: { bytes: 2_000_000, recentBytes: 0 },
@@ -125,6 +127,34 @@ describe("a user's transaction", () => {
     expect(submit(ports, plain(4), self)).toMatchObject({ kind: "overloaded" });
     const busy = { ...ports, budget: { ...ports.budget, recentBytes: 100_000 } };
     expect(submit(busy, plain(4), self)).toMatchObject({ kind: "accepted" });
+  });
+
+  it("FREE-1: is rejected without bandwidth, and only an accepted transaction is charged", () => {
+    const asked: string[] = [];
+    const charged: string[] = [];
+    const find: Bandwidth["find"] = ({ sender }) => {
+      asked.push(sender);
+      return sender === "heavy" ? undefined : () => void charged.push(sender);
+    };
+    const ports = { ...portsOf(), bandwidth: { find } };
+    expect(submit(ports, plain(1), self, "heavy")).toMatchObject({ kind: "overloaded" });
+    expect(submit(ports, plain(1), self, "first")).toMatchObject({ kind: "accepted" });
+    expect(submit(ports, plain(1), self, "second")).toMatchObject({ kind: "duplicate" });
+    expect(submit(ports, plain(1), self, "heavy")).toMatchObject({ kind: "duplicate" });
+    expect([asked.length, charged]).toEqual([4, ["first"]]);
+  });
+
+  it("LOAD-2: cannot get past the limits by repeating a pending envelope in another namespace", () => {
+    const ports = { ...portsOf(), budget: { bytes: Mempool.ENTRY_BYTES, recentBytes: 0 } };
+    expect(submit(ports, plain(1), self)).toMatchObject({ kind: "accepted" });
+    expect(submit(ports, { ...plain(1), namespace: NamespaceId(6n) }, self)).toMatchObject({ kind: "overloaded" });
+  });
+
+  it("API-16: names its lease only if the submitter's signature was checked", async () => {
+    const ports = portsOf();
+    expect(submit(ports, await leased(1), self)).toMatchObject({ kind: "accepted", lease: 3n });
+    ports.leases.replace([]);
+    expect(submit(ports, await leased(2), self)).not.toHaveProperty("lease");
   });
 
   it("MEM-3: is rejected when this node's users have filled their share of the mempool", () => {

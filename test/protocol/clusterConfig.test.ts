@@ -20,6 +20,7 @@ const VALID = {
   voteWindow: 10,
   inlineTotalBytesMax: 1024,
   shards: [],
+  freeBytesPerSecond: 1_000_000_000,
   limits: { transactionBytesMax: 1000, transactionsMax: 100, namespacesMax: 10, payloadBytesMax: 100_000 },
 } as const;
 

@@ -190,6 +190,34 @@ describe("load", () => {
     expect(leased.p99Ms).toBeLessThan(500);
   });
 
+  it("FREE-1: all members together accept no more free traffic than the limit, and none of it waits", async () => {
+    const freeBytesPerSecond = 100_000;
+    const [unlimited, limited] = [await offer(4), await offer(4, undefined, undefined, { freeBytesPerSecond })];
+    const secondsOf = ({ acceptedAtMs }: Tally): number => (acceptedAtMs.size * TRANSACTION_BYTES) / freeBytesPerSecond;
+    // Besides its rate, the lane has one second saved up, and the reserves have five.
+    const mostSeconds = OFFERING_MS / 1_000 + 1 + 5;
+    expect(secondsOf(unlimited)).toBeGreaterThan(2 * mostSeconds);
+    expect(secondsOf(limited)).toBeLessThan(mostSeconds);
+    expect(secondsOf(limited)).toBeGreaterThan(OFFERING_MS / 1_000);
+    expect(limited.lost).toBe(0);
+    expect(limited.p99Ms).toBeLessThan(1_000);
+  });
+
+  it("VIEW-2: a member that is down does not cost a timeout in each new epoch", async () => {
+    const config = quickConfig({ deltaMs: 500, epochLength: 10 });
+    const world = new World({ seed: 7n, config, validators: [honest, honest, honest, honest] });
+    world.start();
+    await world.run(START_MS);
+    world.machines[3]?.crash();
+    await world.run(START_MS + 2 * config.skipTimeoutMs);
+    const timesMs: number[] = [];
+    world.machines[0]?.engine?.subscribe(() => timesMs.push(world.scheduler.nowMs));
+    await world.run(world.scheduler.nowMs + 8_000);
+    expect(timesMs.length).toBeGreaterThan(3 * config.epochLength);
+    const gapsMs = timesMs.slice(1).map((atMs, index) => atMs - (timesMs[index] ?? 0));
+    expect(Math.max(...gapsMs)).toBeLessThan(2 * config.deltaMs);
+  });
+
   it("CHECK-2: clocks that all run half a minute fast for two seconds cause no delay once they are right again", async () => {
     const jump = (world: World, skewMs: number) => (): void => {
       for (const machine of world.machines) machine.jump(skewMs);

@@ -46,6 +46,7 @@ export function quickConfig(changes: Partial<ClusterConfig.ClusterConfig> = {}):
     voteWindow: 16,
     inlineTotalBytesMax: 1_536,
     shards: [],
+    freeBytesPerSecond: 1_000_000_000,
     limits: { transactionBytesMax: 8_192, transactionsMax: 256, namespacesMax: 16, payloadBytesMax: 65_536 },
     ...changes,
   });

@@ -18,7 +18,6 @@ export const problemKinds = {
   "unknown-route": { status: 404, title: "There is no such route" },
   "unknown-block": { status: 404, title: "This node has no such finalized block" },
   "unknown-transaction": { status: 404, title: "This node does not know the transaction" },
-  "unknown-namespace": { status: 404, title: "The cluster does not serve this namespace" },
   "unknown-finalization": { status: 404, title: "This node has no such finalization" },
   "unknown-handover": { status: 404, title: "This epoch has no finalized handover" },
   "unknown-resume": { status: 404, title: "No certified resume is waiting to be applied on L1" },

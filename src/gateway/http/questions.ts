@@ -7,8 +7,8 @@ import type { Clock } from "../../runtime/clock.ts";
 /** The route for requests from other nodes. */
 export const QUESTIONS_PATH = "/v1/questions";
 
-/** Serves other nodes' requests from the gateway's data. */
-export function servedFrom(queries: NodeQueries, clock: Clock): Served {
+/** Serves the requests of the node at the address `sender` from the gateway's data. */
+export function servedFrom(queries: NodeQueries, clock: Clock, sender: string): Served {
   const heightOf = async (): Promise<Height> => (await queries.status()).height;
   return {
     height: heightOf,
@@ -45,6 +45,6 @@ export function servedFrom(queries: NodeQueries, clock: Clock): Served {
       return payload && Payload.encode(payload);
     },
     view: () => Promise.resolve(undefined),
-    submit: (transaction) => queries.submit(transaction),
+    submit: (transaction) => queries.submit(transaction, sender),
   };
 }

@@ -74,6 +74,7 @@ interface Context extends ApiDependencies {
   readonly registry: Registry;
   readonly metrics: ApiMetrics;
   readonly limits: ApiOptions;
+  readonly turns: Turns;
   readonly payloadQueue: PayloadQueue;
   readonly unsent: UnsentResponses;
 }
@@ -89,6 +90,7 @@ export async function createApi(dependencies: ApiDependencies): Promise<Api> {
     registry,
     metrics: createApiMetrics(registry),
     limits,
+    turns: new Turns(),
     payloadQueue: new PayloadQueue(),
     unsent: new UnsentResponses(clock, limits.sendTimeoutMs),
   };
@@ -173,9 +175,8 @@ function addMeasurement({ app, metrics }: Context): void {
 }
 
 /** A request waits for its turn before its body is read. The API accepts JSON and raw bytes, but no text or forms. */
-function addAdmission({ app, config }: Context): void {
+function addAdmission({ app, config, turns }: Context): void {
   const arriving = new ArrivingRequests();
-  const turns = new Turns();
   const longest = bodyLimit(config.limits);
   app.addHook("onRequest", ({ headers, ip, raw }, _reply, done) => {
     const length = Number(headers["content-length"] ?? (headers["transfer-encoding"] === undefined ? 0 : longest));
@@ -199,8 +200,12 @@ function addEndpoint(context: Context, { route, answer }: Endpoint): void {
     handler: async (request, reply) => {
       const { params, query, body } = request;
       const wantsOctets = (request.headers.accept ?? "").includes(OCTETS);
+      const address = addressGroup(request.ip);
       const caller: Caller = {
-        address: addressGroup(request.ip),
+        address,
+        usedLease: (lease) => {
+          context.turns.prefer(address, lease);
+        },
         onLeave: (listener) => {
           whenClosed(reply.raw, request.socket, listener);
         },
@@ -308,9 +313,9 @@ function addStream(
 /** Serves nodes outside the committee, using the mesh's binary format. */
 function addQuestions(context: Context): void {
   const { app, queries, config, clock } = context;
-  const served = servedFrom(queries, clock);
   app.post(QUESTIONS_PATH, async (request, reply) => {
     const question = readOctets(request.body, config.limits);
+    const served = servedFrom(queries, clock, addressGroup(request.ip));
     return respond(context, request, reply, question.kind === "payloads", async () =>
       serialize({ status: 200, kind: "octets", octets: encodeAnswer(await answer(served, question)) }),
     );

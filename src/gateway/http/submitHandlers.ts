@@ -35,7 +35,8 @@ export function submitHandlers(
       const bytes = transaction.envelope.length;
       checkLength(bytes, limits.transactionBytesMax);
       const hash = Transaction.hash(transaction);
-      const outcome = await queries.submit(transaction, hash);
+      const outcome = await queries.submit(transaction, caller.address, hash);
+      if (outcome.kind === "accepted" && outcome.lease !== undefined) caller.usedLease(outcome.lease);
       if (query.wait !== "true") {
         refuseUnlessAccepted(outcome);
         return { namespace, hash };
@@ -77,14 +78,10 @@ function refuseUnlessAccepted(outcome: SubmitOutcome): void {
       return;
     case "invalid":
       throw new ProblemError("invalid-transaction", outcome.reason);
-    case "unknown-namespace": {
-      const values = { namespace: outcome.namespace.toString() };
-      throw new ProblemError("unknown-namespace", `namespace ${values.namespace} is not served`, values);
-    }
     case "overloaded":
       throw new ProblemError(
         "overloaded",
-        "retry once earlier transactions have been included",
+        "retry shortly, or lease more bandwidth if this keeps happening",
         {},
         outcome.retryAfterMs,
       );

@@ -1,3 +1,4 @@
+import { setNewest } from "../../runtime/keepNewest.ts";
 import { ProblemError } from "./problem.ts";
 
 /** An address may queue only as many requests as there are free slots, but it may always queue one. */
@@ -12,6 +13,12 @@ const PARSE_MS = 0.1;
 const BODY_BYTES_PER_MS = 50_000;
 /** An address whose queue is older than this may not add uploads to it. */
 export const DELAY_MS_MAX = 200;
+/** An address is preferred for this long after it has used a lease. */
+export const PREFERRED_MS = 30_000;
+/** A preferred address may always queue this many requests. */
+export const PREFERRED_QUEUED = 16;
+/** More than the leases of two days (LEASE-2). */
+const LEASES_MAX = 2_048;
 const RETRY_MS = 1_000;
 
 interface Request {
@@ -28,10 +35,15 @@ interface Queue {
 
 /**
  * API-15: shares the gateway's thread among addresses by deficit round robin (Shreedhar and Varghese, SIGCOMM 1995). As
- * in FQ-CoDel (RFC 8290), an address that had nothing queued does not wait for those with a backlog. The two kinds take
- * turns, so neither can starve the other.
+ * in FQ-CoDel (RFC 8290), an address that had nothing queued does not wait for those with a backlog, and an address that
+ * uses a lease waits for neither (API-16). The three kinds take turns, so none can starve the others.
  */
 export class Turns {
+  /** Until when each address is preferred. */
+  readonly #preferredUntilMs = new Map<string, number>();
+  /** The address that is preferred because of each lease. */
+  readonly #holders = new Map<bigint, { readonly address: string; readonly untilMs: number }>();
+  readonly #preferred = new Map<string, Queue>();
   readonly #new = new Map<string, Queue>();
   readonly #backlogged = new Map<string, Queue>();
   #count = 0;
@@ -39,23 +51,40 @@ export class Turns {
   #isScheduled = false;
 
   /**
+   * API-16: prefers an address that has used a lease. Each lease covers one address at a time, and that address keeps
+   * it for as long as it goes on submitting, so replaying its transactions from elsewhere gains nothing.
+   */
+  prefer(address: string, lease: bigint): void {
+    const nowMs = performance.now();
+    const holder = this.#holders.get(lease);
+    if (holder !== undefined && holder.address !== address && holder.untilMs > nowMs) return;
+    const untilMs = nowMs + PREFERRED_MS;
+    setNewest(this.#holders, lease, { address, untilMs }, LEASES_MAX);
+    setNewest(this.#preferredUntilMs, address, untilMs, LEASES_MAX);
+  }
+
+  /**
    * Calls `start` when it is this address's turn. `start` must not throw. Throws `ProblemError` if the address has too
    * many requests queued, or if they have waited too long.
    */
   take(address: string, bodyBytes: number, start: () => void): void {
     this.#arrivals += 1;
-    const queue = this.#new.get(address) ?? this.#backlogged.get(address) ?? { requests: [], creditMs: 0 };
+    const queuedAtMs = performance.now();
+    const isPreferred = queuedAtMs < (this.#preferredUntilMs.get(address) ?? -Infinity);
+    const line = [this.#preferred, this.#backlogged].find((each) => each.has(address)) ?? this.#new;
+    const queue = line.get(address) ?? { requests: [], creditMs: 0 };
     const waiting = queue.requests.length;
-    if (waiting > 0 && waiting >= QUEUED_MAX - this.#count) {
+    if (waiting >= Math.max(isPreferred ? PREFERRED_QUEUED : 1, QUEUED_MAX - this.#count)) {
       throw new ProblemError("rate-limited", "too many requests are queued", { waiting }, RETRY_MS);
     }
-    const queuedAtMs = performance.now();
     // The node cannot see this queue, so it would keep accepting transactions that are already late.
     if (bodyBytes > 0 && queuedAtMs - (queue.requests[0]?.queuedAtMs ?? queuedAtMs) > DELAY_MS_MAX) {
       throw new ProblemError("overloaded", "the gateway is behind with your earlier requests", { waiting }, RETRY_MS);
     }
     queue.requests.push({ bodyBytes, queuedAtMs, start });
-    if (!this.#backlogged.has(address)) this.#new.set(address, queue);
+    const next = isPreferred ? this.#preferred : line === this.#preferred ? this.#backlogged : line;
+    if (next !== line) line.delete(address);
+    next.set(address, queue);
     this.#count += 1;
     if (this.#isScheduled) return;
     this.#isScheduled = true;
@@ -70,16 +99,18 @@ export class Turns {
     let leftMs = QUANTUM_MS + this.#arrivals * PARSE_MS;
     this.#arrivals = 0;
     while (leftMs > 0 && this.#count > 0) {
-      leftMs -= (await this.#giveTurn(this.#new)) + (await this.#giveTurn(this.#backlogged));
+      leftMs -= await this.#giveTurn(this.#preferred, this.#preferred);
+      leftMs -= await this.#giveTurn(this.#new, this.#backlogged);
+      leftMs -= await this.#giveTurn(this.#backlogged, this.#backlogged);
     }
     this.#isScheduled = this.#count > 0;
     if (this.#isScheduled) setImmediate(() => void this.#serve());
     // Debts matter only while others are waiting.
-    else this.#backlogged.clear();
+    else for (const line of [this.#preferred, this.#backlogged]) line.clear();
   }
 
-  /** Serves the first address in `line`, and returns what it was charged, in milliseconds. */
-  async #giveTurn(line: Map<string, Queue>): Promise<number> {
+  /** Serves the first address in `line`, moves it to the end of `next`, and returns its charge in milliseconds. */
+  async #giveTurn(line: Map<string, Queue>, next: Map<string, Queue>): Promise<number> {
     const [first] = line;
     if (first === undefined) return 0;
     const [address, queue] = first;
@@ -92,7 +123,7 @@ export class Turns {
     }
     line.delete(address);
     // An address cannot save up credit, and it is remembered until it has paid its debt.
-    if (queue.requests.length > 0 || queue.creditMs < 0) this.#backlogged.set(address, queue);
+    if (queue.requests.length > 0 || queue.creditMs < 0) next.set(address, queue);
     return grantedMs - queue.creditMs;
   }
 }

@@ -18,6 +18,8 @@ export interface Caller {
   readonly address: string;
   /** Calls `listener` when the connection closes or the response has been sent. */
   onLeave(listener: () => void): void;
+  /** API-16: called when the node has accepted a transaction that this lease's submitter signed. */
+  usedLease(lease: bigint): void;
 }
 
 export type FinalPlace = Extract<TransactionPlace, { readonly kind: "finalized" }>;
@@ -35,7 +37,7 @@ export interface Waiters {
    * Resolves when the transaction is final. Resolves to undefined after `WAIT_MS`, when the client has disconnected, or at once
    * if too many requests are waiting.
    */
-  finality(transaction: Awaited, caller: Caller): Promise<FinalPlace | undefined>;
+  finality(transaction: Awaited, caller: Pick<Caller, "address" | "onLeave">): Promise<FinalPlace | undefined>;
   close(): void;
 }
 

@@ -1,6 +1,6 @@
 import type { Attack } from "./attack.ts";
 import { proposals, randomBytes, requests, signatures, transactions } from "./byMember.ts";
-import { halfOpen, killedGateway, namespaces, queries, stoppedGateway } from "./onGateway.ts";
+import { halfOpen, junk, killedGateway, namespaces, queries, stoppedGateway } from "./onGateway.ts";
 import { connections, handshakes, messages } from "./onMesh.ts";
 
 /**
@@ -14,6 +14,7 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   "half-open": halfOpen,
   queries,
   namespaces,
+  junk,
   "stopped-gateway": stoppedGateway,
   "killed-gateway": killedGateway,
   requests,

@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { Agent, request } from "node:http";
 import { connect } from "node:net";
@@ -10,6 +11,7 @@ import { steadily, strangersAddress, type Attack } from "./attack.ts";
 /** Addresses that the floods of requests come from. */
 const ADDRESSES = 64;
 const CONNECTIONS = 128;
+const JUNK_BYTES = 250_000;
 const RESTART_POLL_MS = 50;
 const ignore = (): void => undefined;
 
@@ -78,6 +80,17 @@ export const namespaces: Attack = {
     const submit = createFlood(gateway, signal);
     return steadily(3_000, signal, (number) => {
       submit(number, `/v1/namespaces/${String(1_000_000 + number)}/transactions`, systemRandom.bytes(8));
+    });
+  },
+};
+
+export const junk: Attack = {
+  by: "stranger",
+  onGateway: "flood",
+  run: ({ gateway }, signal) => {
+    const submit = createFlood(gateway, signal);
+    return steadily(40, signal, (number) => {
+      submit(number, "/v1/namespaces/1000000/transactions", randomBytes(JUNK_BYTES));
     });
   },
 };

@@ -41,6 +41,7 @@ export const config = ClusterConfig.parse({
   voteWindow: 16,
   inlineTotalBytesMax: 1024,
   shards: [],
+  freeBytesPerSecond: 1_000_000_000,
   limits: { transactionBytesMax: 4096, transactionsMax: 1000, namespacesMax: 100, payloadBytesMax: 65_536 },
 });
 

@@ -109,7 +109,6 @@ describe("submission", () => {
   it("reports every rejection reason, with Retry-After if waiting helps", async () => {
     const cases = [
       [{ kind: "invalid", reason: "no" }, 422, "invalid-transaction", null],
-      [{ kind: "unknown-namespace", namespace: NAMESPACE }, 404, "unknown-namespace", null],
       [{ kind: "overloaded", retryAfterMs: 1200 }, 429, "overloaded", "2"],
       [{ kind: "not-ready", reason: "catching up", retryAfterMs: 5000 }, 503, "not-ready", "5"],
       [{ kind: "too-large", bytes: 9, maximum: 8 }, 413, "transaction-too-large", null],

@@ -2,7 +2,14 @@ import { setImmediate } from "node:timers/promises";
 
 import { afterEach, expect, it, vi } from "vitest";
 
-import { DELAY_MS_MAX, QUANTUM_MS, QUEUED_MAX, Turns } from "../../../src/gateway/http/turns.ts";
+import {
+  DELAY_MS_MAX,
+  PREFERRED_MS,
+  PREFERRED_QUEUED,
+  QUANTUM_MS,
+  QUEUED_MAX,
+  Turns,
+} from "../../../src/gateway/http/turns.ts";
 
 afterEach(() => {
   vi.restoreAllMocks();
@@ -37,7 +44,7 @@ function setUp() {
       });
     }
   };
-  return { time, order, queue };
+  return { time, order, queue, turns };
 }
 
 it("API-15: a backlog leaves the event loop free, and a new address does not wait for it", async () => {
@@ -88,4 +95,31 @@ it("API-15: one address can fill half of the queue, and a new address is always 
   };
   const taken = Array.from({ length: 20 }, (_, address) => fill(String(address)));
   expect([taken[0], taken[1], taken.at(-1)]).toEqual([QUEUED_MAX / 2, QUEUED_MAX / 4, 1]);
+});
+
+it("API-16: an address that uses a lease gets every third turn, however many other addresses wait", async () => {
+  const { order, queue, turns } = setUp();
+  turns.prefer("rollup", 1n);
+  for (let address = 0; address < QUEUED_MAX; address++) queue(String(address), 1);
+  queue("rollup", PREFERRED_QUEUED);
+  expect(() => {
+    queue("rollup", 1);
+  }).toThrow(expect.objectContaining({ code: "rate-limited" }));
+  while (order.length < 4 * PREFERRED_QUEUED) await setImmediate();
+  expect(order.slice(0, 4 * PREFERRED_QUEUED).filter((address) => address === "rollup")).toHaveLength(PREFERRED_QUEUED);
+});
+
+it("API-16: a lease covers one address, and moves to another only after the first has been idle", async () => {
+  const { time, order, queue, turns } = setUp();
+  const firstOf = async (...addresses: readonly string[]): Promise<string | undefined> => {
+    for (const address of addresses) queue(address, 1);
+    while (order.length < addresses.length) await setImmediate();
+    return order.splice(0)[0];
+  };
+  turns.prefer("rollup", 1n);
+  turns.prefer("standby", 1n);
+  expect(await firstOf("stranger", "standby", "rollup")).toBe("rollup");
+  time.nowMs += PREFERRED_MS;
+  turns.prefer("standby", 1n);
+  expect(await firstOf("stranger", "rollup", "standby")).toBe("standby");
 });
