@@ -7,8 +7,8 @@ import {ILightClient} from "./ILightClient.sol";
 import {IStakeTable} from "./IStakeTable.sol";
 
 /// @title ILeases
-/// @notice Sells guaranteed bandwidth in a namespace and pays the committee for it. A lease guarantees capacity, but
-/// not exclusively: everyone can use what the lessee leaves unused. It gives no right to the namespace.
+/// @notice Sells guaranteed bandwidth in a namespace and pays the committee for it. A lease gives no right to the
+/// namespace, and cannot keep others out: a fifth of the network's capacity is never leased.
 ///
 /// A day costs `price * 86400 * r * C² / ((C - L) * (C - L - r))` for the rate r, where C is the leasable
 /// capacity and L the capacity already leased, rounded up. As a result, nobody can buy the last byte, and splitting an order
