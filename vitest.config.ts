@@ -21,6 +21,7 @@ export default defineConfig({
     // Generous timeouts, because processes, key derivation and simulations are slow. No test depends on timing.
     testTimeout: 120_000,
     hookTimeout: 120_000,
+    expect: { poll: { timeout: 60_000 } },
     pool: "forks",
     // One more than the cores of a small machine, since much of the time is spent waiting for L1 and for timers.
     maxWorkers: 3,

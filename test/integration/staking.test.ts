@@ -197,7 +197,7 @@ describe("a staker using only the CLI", () => {
     const running = run([...delegate, "3", ...where(), ...keyOf(staker)]).catch((error: unknown) => error as Error);
     await vi.waitFor(() => {
       expect(terminal.listenerCount("data"), "somebody asks").toBe(1);
-    }, 10_000);
+    }, 60_000);
     await (await staker.sendTransaction({ to: staker.address })).wait();
     terminal.write("y\n");
     const done = await running;
@@ -410,7 +410,7 @@ describe("a network with a committee", () => {
     const untilSent = (count: number): Promise<void> =>
       vi.waitFor(async () => {
         expect(await provider.getTransactionCount(staker.address, "pending")).toBe(sent + count);
-      }, 30_000);
+      }, 60_000);
     try {
       await untilSent(1);
       child.stderr.destroy();

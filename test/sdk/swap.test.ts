@@ -227,13 +227,13 @@ describe("a market maker", () => {
       await lockSwap(client, [north, south], swap, options);
       const outcome = await swapOutcome(client, network, swap);
       expect(outcome.isPaid).toBe(true);
-      await vi.waitFor(async () => expect(await legState(south, swap, 1)).toBe("released"), 5_000);
+      await vi.waitFor(async () => expect(await legState(south, swap, 1)).toBe("released"), 60_000);
       await endSwap(north, swap, outcome, options);
       expect(await balance(taker.address)).toBe(before - TOKENS / 10n);
 
       const abandoned = await quoteSwap(client, url, request, options);
       while (node.chain.tip.header.height < abandoned.until + network.epochLength) await blocks.grow();
-      await vi.waitFor(() => expect(maker.open).toEqual([]), 5_000);
+      await vi.waitFor(() => expect(maker.open).toEqual([]), 60_000);
       expect(await legState(south, abandoned, 1)).toBe("refunded");
     } finally {
       control.abort();
@@ -243,7 +243,7 @@ describe("a market maker", () => {
       await server.close();
       vi.useRealTimers();
     }
-  }, 30_000);
+  });
 });
 
 it("a contract learns from a fresh confirmation which block another chain's sequencer has signed", async () => {

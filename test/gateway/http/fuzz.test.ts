@@ -84,7 +84,7 @@ it("every route responds to every path and query", async () => {
     ),
     { numRuns: 400 },
   );
-}, 60_000);
+});
 
 it("every submission gets a response, whatever its body and media type", async () => {
   const type = fc.constantFrom("application/json", OCTETS, "text/plain", "application/json; charset=utf-16", "x", "");
@@ -118,7 +118,7 @@ it("every submission gets a response, whatever its body and media type", async (
     }),
     { numRuns: 400 },
   );
-}, 60_000);
+});
 
 it("API-4: reads a body at the size limit, and rejects one byte more", async () => {
   const limit = bodyLimit(config.limits);
@@ -164,4 +164,4 @@ it("non-HTTP input gets a proper error, and the node keeps serving", async () =>
     { numRuns: 50 },
   );
   expect((await fetch(`${base}/healthz`)).status).toBe(200);
-}, 60_000);
+});

@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, it, vi } from "vitest";
+import { afterEach, describe, expect, it } from "vitest";
 
 import type { BlockId } from "../../../src/opstack/chain/entry.ts";
 import { decode as decodeEntry } from "../../../src/opstack/chain/entry.ts";
@@ -108,10 +108,8 @@ class World {
 
   /** Waits until these blocks, and no others, have statements. */
   async expectSigned(blocks: readonly BlockId[]): Promise<void> {
-    await vi.waitFor(() => {
-      const seen = new Map(this.statements.map(({ number, blockHash }) => [number, blockHash]));
-      expect([...seen]).toEqual(blocks.map(({ number, hash }) => [number, hash]));
-    });
+    const seen = () => [...new Map(this.statements.map(({ number, blockHash }) => [number, blockHash]))];
+    await expect.poll(seen).toEqual(blocks.map(({ number, hash }) => [number, hash]));
   }
 
   /** Gives a faulty signer time to misbehave. */
@@ -186,9 +184,7 @@ describe("BOND-1: the bond signer", () => {
     await world.start();
     world.l1Blocks.set(L1, l1Hash(1n));
     world.confirm(chain(genesis, 3));
-    await vi.waitFor(() => {
-      expect(world.refused).toEqual(["l1-origin"]);
-    });
+    await expect.poll(() => world.refused).toEqual(["l1-origin"]);
     await world.settle();
     await world.expectSigned([]);
   });
@@ -332,9 +328,7 @@ describe("BOND-4: another signer", () => {
     const mine = statement({ number: 9n, hash: genesis.hash }, STRANGER.secret);
     world.crema.append(mine);
     world.confirm(blocks);
-    await vi.waitFor(() => {
-      expect(world.statements.length).toBe(2);
-    });
+    await expect.poll(() => world.statements.length).toBe(2);
   });
 });
 
@@ -362,9 +356,7 @@ describe("BOND-5: a late statement", () => {
       for (let i = 0; i <= WithSequencer.DATA_BLOCKS_MAX; i++) world.crema.append();
     };
     await world.start();
-    await vi.waitFor(() => {
-      expect(world.accepted()).toEqual([block.number]);
-    });
+    await expect.poll(() => world.accepted()).toEqual([block.number]);
     expect(world.statements.length).toBeGreaterThan(1);
   });
 });

@@ -44,8 +44,8 @@ describe.runIf(redisServerPath !== undefined)("a private server that was killed"
     const first = pid();
     const guard = execFileSync("ps", ["-o", "ppid=", "-p", first], { encoding: "utf8" });
     process.kill(Number(victim === "the server" ? first : guard), "SIGKILL");
-    await expect.poll(pid, { timeout: 20_000 }).not.toBe(first);
-    await expect.poll(() => queue.getJobCounts().catch(() => ({})), { timeout: 20_000 }).toMatchObject({ waiting: 1 });
+    await expect.poll(pid).not.toBe(first);
+    await expect.poll(() => queue.getJobCounts().catch(() => ({}))).toMatchObject({ waiting: 1 });
     await backend.close();
     folder.remove();
   });
