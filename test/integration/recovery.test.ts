@@ -85,6 +85,13 @@ describe("a network recovers", { timeout: TIMEOUT_MS }, () => {
 
     // Skip past committee 1's whole trust period, with no checkpoint posted that would have replaced it.
     await pass(15);
+    // On a slow machine, heights can also stand still before the validators have noticed the expiry.
+    for (const { name } of validators) {
+      await until(`${name} sees that the light client has expired`, async () => {
+        const { problems } = await requestHealth(layout.nodeDir(name));
+        return problems.some(({ code }) => code === "light-client");
+      });
+    }
     let stood: bigint[] = [];
     await until("every validator has halted", async () => {
       const before = stood;

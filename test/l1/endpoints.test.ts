@@ -23,7 +23,7 @@ afterEach(() => {
 
 function over(endpoints: readonly { readonly url: string }[], options: Partial<EndpointsOptions> = {}): Endpoints {
   const urls = endpoints.map(({ url }) => url);
-  return new Endpoints({ urls, chainId: BigInt(CHAIN_ID), timeoutMs: 1_000, clock, ...options });
+  return new Endpoints({ urls, chainId: BigInt(CHAIN_ID), timeoutMs: 30_000, clock, ...options });
 }
 const block = (endpoints: Endpoints): Promise<unknown> =>
   endpoints.read("eth_getBlockByNumber", ["0x5", false], (result) => (result as { number: string } | null)?.number);
@@ -183,12 +183,15 @@ describe("EP-6: an endpoint that is much slower than the others", () => {
     [3, true],
   ])("is not awaited and gets a backoff, with %i endpoints", async (count, agreement) => {
     const slow = await l1.endpoint();
-    slow.delayMs = 4_000;
-    const endpoints = over([slow, first, second].slice(0, count), { agreement, clock: systemClock, timeoutMs: 10_000 });
-    const startedAt = performance.now();
-    expect(await endpoints.head("fresh")).toBe(200);
+    // A client that waited for the slow endpoint would exceed the test's timeout.
+    slow.delayMs = 3_600_000;
+    const endpoints = over([slow, first, second].slice(0, count), { agreement, timeoutMs: 3_600_000 });
+    const head = endpoints.head("fresh");
+    // The deadline is set once enough endpoints have responded.
+    await expect.poll(() => clock.timers()).toBe(1);
+    clock.advance(1_000);
+    expect(await head).toBe(200);
     expect(await block(endpoints)).toBe("0x5");
-    expect(performance.now() - startedAt).toBeLessThan(2_000);
     expect(endpoints.health()[0]).toMatchObject({ healthy: false, lastError: "1000 ms later than others" });
   });
 });

@@ -119,7 +119,9 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
     const shown = `Number(document.querySelector("#say a")?.innerText.replaceAll(",", ""))`;
     await tab.until("the newest block is shown", `${shown} >= ${String(height)}`);
     await tab.activate("Pause");
-    await sleep(systemClock, 500);
+    await tab.see("Resume");
+    // The feed stops in an effect, which runs after the next paint.
+    await tab.evaluate("new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)))");
     const before = await heightShown();
     await sleep(systemClock, 1_500);
     expect(await heightShown()).toBe(before);

@@ -90,10 +90,13 @@ describe("submission", () => {
 
   it("SDK-8: succeeds after the backoff that a busy node requests", async () => {
     cluster.node.refuse({ kind: "overloaded", retryAfterMs: 1000 });
-    const submission = client.submit(NAMESPACE, Uint8Array.of(1));
-    setTimeout(() => {
-      cluster.node.refuse(undefined);
-    }, 100);
+    // The node is busy for the first request only.
+    const fetch: ClientOptions["fetch"] = (url, init) =>
+      globalThis.fetch(url, init).finally(() => {
+        cluster.node.refuse(undefined);
+      });
+    const patient = await cluster.client({ fetch, limits: { submitTimeoutMs: 60_000 } });
+    const submission = patient.submit(NAMESPACE, Uint8Array.of(1));
     expect(await finalizing(submission)).toMatchObject({ namespace: NAMESPACE });
   });
 
@@ -111,9 +114,9 @@ describe("submission", () => {
         return fetch(url, init);
       },
     });
-    cluster.node.refuse({ kind: "overloaded", retryAfterMs: 3_000 });
+    cluster.node.refuse({ kind: "overloaded", retryAfterMs: 10_000 });
     for (const label of [1, 2]) {
-      const submission = counting.submit(NAMESPACE, Uint8Array.of(label), { timeoutMs: 1_000 });
+      const submission = counting.submit(NAMESPACE, Uint8Array.of(label));
       await expect(submission).rejects.toMatchObject({ name: "BusyError" });
     }
     expect(offered).toBe(1);

@@ -137,7 +137,7 @@ describe("an endpoint that lies about one value", () => {
     });
     expect(answer.believed).toEqual([]);
     expect(answer.told).toBeGreaterThan(150);
-  }, 60_000);
+  });
 
   it("SDK-3, LC-15: cannot forge a confirmation through the history of a later block", async () => {
     const answer = await tellAll(/confirmation$/, async (client) => {
@@ -145,7 +145,7 @@ describe("an endpoint that lies about one value", () => {
     });
     expect(answer.believed).toEqual([]);
     expect(answer.told).toBeGreaterThan(150);
-  }, 60_000);
+  });
 
   it("SDK-4, LC-17: cannot hide, add, change or reorder anything in a followed namespace", async () => {
     const answer = await tellAll(/blocks$/, async (client) => {
@@ -158,7 +158,7 @@ describe("an endpoint that lies about one value", () => {
     });
     expect(answer.believed.filter(isProvable)).toEqual([]);
     expect(answer.told).toBeGreaterThan(400);
-  }, 60_000);
+  });
 
   it("SDK-4: cannot pretend that an absent namespace holds something, or hide one among its neighbours", async () => {
     for (const absent of [1n, 6000n]) {
@@ -170,7 +170,7 @@ describe("an endpoint that lies about one value", () => {
       });
       expect(answer.believed.filter(isProvable)).toEqual([]);
     }
-  }, 60_000);
+  });
 
   it("SDK-5: cannot forge, skip or reorder blocks that are watched", async () => {
     const use = async (client: Client): Promise<void> => {
@@ -187,18 +187,22 @@ describe("an endpoint that lies about one value", () => {
     expect(blocks.believed.filter((lie) => !/(\.hash|payloadBytes|^next) = /.test(lie))).toEqual([]);
     const finalizations = await tellAll(/finalizations$/, use);
     expect(finalizations.believed).toEqual([]);
-  }, 60_000);
+  });
 
   it("SDK-3, LC-16: cannot forge the response to a submission", async () => {
     const data = Uint8Array.of(77);
     const answer = await tellAll(/transactions$/, async (client) => {
       const submission = client.submit(NAMESPACE, data);
-      if (!isSubmitted) setTimeout(() => void cluster.node.finalize(), 200);
-      isSubmitted = true;
+      if (!isSubmitted) {
+        isSubmitted = true;
+        // An earlier block would not contain the transaction.
+        await expect.poll(async () => (await cluster.node.queries.status()).mempool.transactions).toBe(1);
+        await cluster.node.finalize();
+      }
       await submission;
     });
     // The SDK ignores this field, and verifies the proof against the requested namespace.
     expect(answer.believed.filter((lie) => !lie.startsWith("namespace = "))).toEqual([]);
     expect(answer.told).toBeGreaterThan(150);
-  }, 60_000);
+  });
 });

@@ -330,8 +330,10 @@ describe("a remote signer", () => {
     });
     await Promise.all(strangers.map((socket) => new Promise((resolve) => socket.once("connect", resolve))));
     const remote = node(await signerAddress(text, SECRET));
-    await Promise.race([signerOf(remote), sleep(systemClock, 1_500)]);
+    await signerOf(remote);
     expect(remote.isReachable()).toBe(true);
+    // The node must not have had to wait for the strangers' handshakes to time out.
+    expect(strangers.filter(({ destroyed }) => !destroyed).length).toBeGreaterThanOrEqual(HANDSHAKES_MAX - 1);
     for (const socket of strangers) socket.destroy();
   });
 

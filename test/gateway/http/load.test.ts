@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { PassThrough } from "node:stream";
 
@@ -20,6 +21,7 @@ import { NamespaceId } from "../../../src/protocol/scalars.ts";
 import * as Transaction from "../../../src/protocol/Transaction.ts";
 import { systemClock, type Clock } from "../../../src/runtime/clock.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
+import { manualClock } from "../../support/manualClock.ts";
 import { Chain, config, makeCommittee } from "./chain.ts";
 import { memoryNode } from "./memoryNode.ts";
 
@@ -131,12 +133,15 @@ describe("client load limits", () => {
   });
 
   it("API-10: a client that asks for payloads and does not read them is disconnected", async () => {
-    const base = await start(8 * 1024 * 1024, { clock: hastyClock });
+    const clock = manualClock();
+    const base = await start(8 * 1024 * 1024, { clock });
     const { socket, closed } = dial(base);
     socket.pause();
     socket.write("GET /v1/blocks/1/payload HTTP/1.1\r\nhost: node\r\n\r\n");
+    // The server sets its deadline before it sends the first byte.
+    await once(socket, "readable");
+    clock.advance(1_500_000);
     // The client sees the close only after it has read the data that the kernel buffered.
-    await new Promise((resolve) => setTimeout(resolve, 1_500));
     let received = 0;
     socket.on("data", (chunk: Buffer) => {
       received += chunk.length;
@@ -173,13 +178,21 @@ describe("client load limits", () => {
   });
 
   it("API-11: drops a new connection if all existing ones are being served", async () => {
-    const base = await start(0, { options: { connectionsMax: 3 } });
+    const { queries } = memoryNode(new Chain([makeCommittee(1)]));
+    const asked = new Set<bigint>();
+    const transaction: typeof queries.transaction = (namespace, hash) => {
+      asked.add(namespace);
+      return queries.transaction(namespace, hash);
+    };
+    const base = await start(0, { queries: { ...queries, transaction }, options: { connectionsMax: 3 } });
     const held = [dial(base), dial(base), dial(base)];
     await connected(held);
-    const path = `/v1/namespaces/1/transactions/0x${"00".repeat(32)}?wait=true`;
-    for (const { socket } of held) socket.write(`GET ${path} HTTP/1.1\r\nhost: node\r\n\r\n`);
-    // Give the server time to read the requests.
-    await new Promise((resolve) => setTimeout(resolve, 200));
+    for (const [place, { socket }] of held.entries()) {
+      const path = `/v1/namespaces/${String(place + 1)}/transactions/0x${"00".repeat(32)}?wait=true`;
+      socket.write(`GET ${path} HTTP/1.1\r\nhost: node\r\n\r\n`);
+    }
+    // A connection can be evicted until the server has read its request.
+    await expect.poll(() => asked.size).toBe(held.length);
     await dial(base).closed;
     expect(held.some(({ socket }) => socket.destroyed)).toBe(false);
   });

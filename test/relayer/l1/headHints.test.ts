@@ -63,13 +63,18 @@ describe("WebSocket endpoints wake the relayer", () => {
     const warnings: string[] = [];
     const logger: Logger = { ...silentLogger, warn: (message) => void warnings.push(message) };
     const clock = manualClock();
-    hints = watchHeads({ urls: [url()], clock, logger, onHead });
+    let lastDelayMs = 0;
+    const setTimer: typeof clock.setTimer = (delayMs, callback) => {
+      lastDelayMs = delayMs;
+      return clock.setTimer(delayMs, callback);
+    };
+    hints = watchHeads({ urls: [url()], clock: { ...clock, setTimer }, logger, onHead });
     for (const waitMs of [1_000, 2_000, 4_000]) {
       await until("subscribed", () => sockets.length > 0 && asked.length === sockets.length);
       const count = sockets.length;
       sockets.at(-1)?.terminate();
-      await until("the loss is noticed", () => clock.timers() > 0 && warnings.length === 1);
-      await new Promise((resolve) => setTimeout(resolve, 50));
+      // An open connection has a timer too, so only the delay shows that the loss was noticed.
+      await until("the loss is noticed", () => lastDelayMs === waitMs && warnings.length === 1);
       clock.advance(waitMs - 1);
       await new Promise((resolve) => setTimeout(resolve, 50));
       expect(sockets.length).toBe(count);
