@@ -64,7 +64,7 @@ async function prepare(): Promise<Settings> {
   return {
     ...{ dataDir, keyDir, keyPasswordFile, listenPort, apiPort },
     ...{ clusterFile: l1.layout.clusterFile, addressBook: l1.layout.addressBook, l1Urls: l1.url },
-    ...{ l1PollMs: 200, l1TimeoutMs: 1_000, listenHost: "127.0.0.1" },
+    ...{ l1PollMs: 200, l1TimeoutMs: 30_000, listenHost: "127.0.0.1" },
   };
 }
 

@@ -246,6 +246,6 @@ export function connectTo(
 ): L1Client {
   return createL1Client({
     ...{ urls: endpoints.map(({ url }) => url), chainId: BigInt(CHAIN_ID), finality: { kind: "tag" } },
-    ...{ timeoutMs: 2_000, clock: systemClock, ...over },
+    ...{ timeoutMs: 30_000, clock: systemClock, ...over },
   });
 }

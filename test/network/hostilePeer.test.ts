@@ -293,7 +293,8 @@ describe("a hostile peer", () => {
   });
 
   it("NET-5: a peer that stops at any step of the handshake is disconnected", async () => {
-    const { a, exchange } = await honestPair({ times: { handshakeMs: 200, idleMs: 2_500, pingMs: 500 } });
+    // The limit also applies to the handshakes that must succeed, so it cannot be much shorter.
+    const { a, exchange } = await honestPair({ times: { handshakeMs: 2_000, idleMs: 2_500, pingMs: 500 } });
     plain(a);
     await eventually(() => ended(a, "handshake-timeout") === 1);
     await attack(a, await createIdentity(seedOf("sloth")));

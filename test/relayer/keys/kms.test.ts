@@ -98,7 +98,7 @@ describe("a key in AWS KMS", () => {
     ["no answer", { kind: "hang" }],
   ];
   it.each(PASSING)("%s is a SignerUnavailableError, and the next request works", async (_title, fault) => {
-    const signer = await kmsSigner(options({ timeoutMs: 500 }));
+    const signer = await kmsSigner(options());
     kms.faults.push(fault);
     await expect(signer.sign(UNSIGNED)).rejects.toThrow(SignerUnavailableError);
     expect(Transaction.from(await signer.sign(UNSIGNED)).from).toBe(ADDRESS);

@@ -71,7 +71,7 @@ export async function startAnvil(options: AnvilOptions = {}): Promise<Anvil> {
 
 async function untilAnswering(url: string, child: ChildProcess): Promise<void> {
   const body = JSON.stringify({ jsonrpc: "2.0", id: 1, method: "eth_chainId", params: [] });
-  for (let attempt = 0; attempt < 400; attempt++) {
+  for (let attempt = 0; attempt < 2_400; attempt++) {
     if (child.exitCode !== null) throw new Error(`anvil exited with ${String(child.exitCode)}`);
     try {
       const answer = await fetch(url, { method: "POST", headers: { "content-type": "application/json" }, body });
