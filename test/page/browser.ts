@@ -62,6 +62,8 @@ export interface Tab {
   evaluate(expression: string): Promise<unknown>;
   /** Waits until an expression is true. */
   until(what: string, expression: string): Promise<void>;
+  /** Waits until the page has been painted and its effects have run. */
+  painted(): Promise<void>;
   /** Waits until the text is visible. */
   see(text: string): Promise<void>;
   /** Clicks the first enabled button or link with this label. */
@@ -212,6 +214,10 @@ async function openTab(
     }
   }
 
+  async function painted(): Promise<void> {
+    await evaluate("new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)))");
+  }
+
   /** Waits for an enabled control with this label, and returns an expression that finds it. */
   async function control(name: string, within: string): Promise<string> {
     const all = `[...document.querySelectorAll(${JSON.stringify(`${within} button, ${within} a, ${within} summary`)})]`;
@@ -235,7 +241,7 @@ async function openTab(
   await resize(size);
   await send("Page.navigate", { url });
   return {
-    ...{ problems, requests, evaluate, until, resize, press },
+    ...{ problems, requests, evaluate, until, painted, resize, press },
     see: (text) => until(`“${text}” is shown`, `document.body.innerText.includes(${JSON.stringify(text)})`),
     click: async (name, within = "body") => {
       await evaluate(`${await control(name, within)}.click()`);
@@ -243,7 +249,7 @@ async function openTab(
     activate: async (name, within = "body") => {
       const target = await control(name, within);
       // Effects run after the next paint, and can move the focus.
-      await evaluate("new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)))");
+      await painted();
       for (let stops = 0; (await evaluate(`document.activeElement === ${target}`)) !== true; stops++) {
         if (stops === TAB_STOPS_MAX) throw new Error(`${name} cannot be reached by keyboard`);
         await press("Tab");

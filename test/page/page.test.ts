@@ -121,7 +121,7 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
     await tab.activate("Pause");
     await tab.see("Resume");
     // The feed stops in an effect, which runs after the next paint.
-    await tab.evaluate("new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)))");
+    await tab.painted();
     const before = await heightShown();
     await sleep(systemClock, 1_500);
     expect(await heightShown()).toBe(before);
@@ -594,6 +594,8 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
     const found: unknown[] = [];
     for (const screen of screens) {
       await goTo(screen);
+      // The previous screen is not busy either, so wait until it has been replaced.
+      await tab.painted();
       await tab.until(`${screen} is there`, `document.querySelector("main [aria-busy]") === null`);
       await sleep(systemClock, 300);
       for (const theme of ["light", "dark"]) {
