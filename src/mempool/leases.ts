@@ -87,23 +87,36 @@ export class LeaseBook {
     const opened = Transaction.open(transaction.envelope);
     const use = opened.ok ? opened.use : undefined;
     const account = use === undefined ? undefined : this.#accounts.get(use.lease);
-    if (!opened.ok || use === undefined || use.expiryMs <= nowMs) return { ok: true, claim: undefined };
+    if (!opened.ok || use === undefined) return { ok: true, claim: undefined };
     if (use.expiryMs > nowMs + EXPIRY_MS_MAX) {
       return { ok: false, reason: `the expiry must be within ${String(EXPIRY_MS_MAX)} ms from now` };
     }
-    if (account === undefined || nowMs < account.lease.fromMs || nowMs >= account.lease.untilMs) {
-      return { ok: true, claim: undefined };
-    }
+    if (account === undefined) return { ok: true, claim: undefined };
     const { namespace } = account.lease;
     const name = `lease ${String(use.lease)}`;
     if (namespace !== transaction.namespace) {
       return { ok: false, reason: `${name} is for namespace ${String(namespace)}` };
     }
+    // Even a late or early submission is checked. Its block may have another time, and the lease would pay for a forgery.
     if (!this.#isSigned(account, transaction, opened.data, use)) {
       const remedy = "sign with the key that the lease names on L1, or change it with Leases.setSubmitter";
       return { ok: false, reason: `the submitter of ${name} did not sign this: ${remedy}` };
     }
+    if (use.expiryMs <= nowMs || !isActive(account.lease, nowMs)) return { ok: true, claim: undefined };
     return { ok: true, claim: { lease: account.lease, source: sourceOf(use.lease), untilMs: use.expiryMs } };
+  }
+
+  /** Whether a transaction in a block with this timestamp names a lease that it could use. The signature is not checked. */
+  covers(transaction: Transaction.Transaction, timestamp: bigint): boolean {
+    return this.#named(transaction, timestamp) !== undefined;
+  }
+
+  #named({ namespace, envelope }: Transaction.Transaction, timestamp: bigint) {
+    const opened = Transaction.open(envelope);
+    if (!opened.ok || opened.use === undefined || opened.use.expiryMs < timestamp) return undefined;
+    const account = this.#accounts.get(opened.use.lease);
+    if (account?.lease.namespace !== namespace || !isActive(account.lease, timestamp)) return undefined;
+    return { account, data: opened.data, use: opened.use };
   }
 
   #isSigned(
@@ -130,16 +143,15 @@ export class LeaseBook {
     this.#newestMs = timestamp;
     const checked = new Set<bigint>();
     for (const transaction of leased) {
-      const opened = Transaction.open(transaction.envelope);
-      if (!opened.ok || opened.use === undefined) continue;
-      const { lease, expiryMs } = opened.use;
-      const account = this.#accounts.get(lease);
-      if (account?.lease.namespace !== transaction.namespace || expiryMs < timestamp || !isNew(transaction)) continue;
+      const named = this.#named(transaction, timestamp);
+      if (named === undefined || !isNew(transaction)) continue;
+      const { account, data, use } = named;
+      const { lease } = use;
       const level = this.#levelAt(account, this.#filledMs);
       const rest = level - transaction.envelope.length;
       if (level <= 0 || checked.has(lease)) continue;
       if (rest < 0) checked.add(lease);
-      if (rest < 0 && !this.#isSigned(account, transaction, opened.data, opened.use)) continue;
+      if (rest < 0 && !this.#isSigned(account, transaction, data, use)) continue;
       account.level = rest;
       account.filledMs = this.#filledMs;
       charged.push(transaction);
@@ -153,10 +165,11 @@ export class LeaseBook {
    */
   allowances(nowMs: bigint, above: readonly LeasedBlock[]): Map<string, number> {
     const used = new Map<bigint, number>();
-    for (const { envelope } of above.flatMap(({ leased }) => leased)) {
-      const opened = Transaction.open(envelope);
-      const lease = opened.ok ? opened.use?.lease : undefined;
-      if (lease !== undefined) used.set(lease, (used.get(lease) ?? 0) + envelope.length);
+    for (const { leased, timestamp } of above) {
+      for (const transaction of leased) {
+        const lease = this.#named(transaction, timestamp)?.use.lease;
+        if (lease !== undefined) used.set(lease, (used.get(lease) ?? 0) + transaction.envelope.length);
+      }
     }
     let filledMs = this.#filledMs;
     let previousMs = this.#newestMs ?? nowMs;
@@ -166,11 +179,11 @@ export class LeaseBook {
     }
     const allowances = new Map<string, number>();
     for (const account of this.#accounts.values()) {
-      const { id, fromMs, untilMs } = account.lease;
+      const { id } = account.lease;
       const level = this.#levelAt(account, filledMs);
       // The claims in these blocks are unverified, so they can reduce the allowance but never exhaust it.
       const left = Math.max(1, level - (used.get(id) ?? 0));
-      if (level > 0 && nowMs >= fromMs && nowMs < untilMs) allowances.set(sourceOf(id), left);
+      if (level > 0 && isActive(account.lease, nowMs)) allowances.set(sourceOf(id), left);
     }
     return allowances;
   }
@@ -178,6 +191,10 @@ export class LeaseBook {
   #levelAt({ lease, level, filledMs }: Account, nowMs: number): number {
     return Math.min(capacityOf(lease), level + (lease.bytesPerSecond * (nowMs - filledMs)) / 1_000);
   }
+}
+
+function isActive({ fromMs, untilMs }: Lease, atMs: bigint): boolean {
+  return fromMs <= atMs && atMs < untilMs;
 }
 
 function capacityOf({ bytesPerSecond }: Lease): number {

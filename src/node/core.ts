@@ -22,7 +22,7 @@ import type { NodeQueries, NodeStatus, ResumeRefusal, ResumeRequest, SubmitOutco
 import { Bandwidth } from "../mempool/bandwidth.ts";
 import { LeaseBook } from "../mempool/leases.ts";
 import * as Mempool from "../mempool/mempool.ts";
-import { keysOf, openPayload } from "../mempool/openPayload.ts";
+import { keysOf, openPayload, type OpenedPayload } from "../mempool/openPayload.ts";
 import { CommitteePeers } from "../mesh/committeePeers.ts";
 import { epochOf, type EpochMessage } from "../mesh/message.ts";
 import { Mesh } from "../mesh/mesh.ts";
@@ -425,7 +425,7 @@ export class Core {
         ...{ mesh: this.#mesh, fetcher: this.#fetcher, forwarding: this.#forwarding },
         signer: expectPresent(seatedSigner(this.#signers, members.committee.members), "the signer of a member"),
         store: (final, stop) => store(sync, final, final.headers.at(-1)?.height ?? chain.height, stop),
-        remember: (headers) => this.#remember(headers),
+        remember: (headers) => this.#rememberLate(headers),
         finalPayload: (block) => this.#finalPayload(block),
         signed: sync.signed,
         late: (from, certificate, header) => {
@@ -627,17 +627,26 @@ export class Core {
       const block = await chain.blockAt(at);
       bytes += block?.place.length ?? 0;
       if (block === undefined || bytes > REMEMBERED_BYTES) return;
-      await this.#remember([block.header]);
+      await this.#remember(block.header);
     }
   }
 
-  async #remember(headers: readonly Header.Header[]): Promise<void> {
+  /** Handles blocks that became final before this node had their payloads. */
+  async #rememberLate(headers: readonly Header.Header[]): Promise<void> {
     for (const header of headers) {
-      // Without a payload, this node might include the same transactions again (GOSSIP-3).
-      const bytes = await this.#finalPayload(Header.hash(header));
-      const opened = bytes && openPayload(bytes, header.namespaces, this.#options.config.limits);
-      if (opened !== undefined) Mempool.markIncluded(this.#mempool, keysOf(opened));
+      const opened = await this.#remember(header);
+      if (opened === undefined) continue;
+      const paid = opened.leased.filter((transaction) => this.#leases.covers(transaction, header.timestamp));
+      this.#bandwidth.finalized(opened, paid);
     }
+  }
+
+  async #remember(header: Header.Header): Promise<OpenedPayload | undefined> {
+    // Without a payload, this node might include the same transactions again (GOSSIP-3).
+    const bytes = await this.#finalPayload(Header.hash(header));
+    const opened = bytes && openPayload(bytes, header.namespaces, this.#options.config.limits);
+    if (opened !== undefined) Mempool.markIncluded(this.#mempool, keysOf(opened));
+    return opened;
   }
 
   /** Returns the payload of a stored block, fetching it again if the copy on disk is corrupt. */

@@ -65,6 +65,12 @@ describe("claim", () => {
     for (const book of books) expect(book.claim(given, NOW)).toEqual({ ok: true, claim: undefined });
   });
 
+  it("LEASE-8: a forgery is rejected even if it has expired or its lease has not begun", async () => {
+    const forged = await submission(500, 0, new Uint8Array(32).fill(8));
+    expect(bookOf(lease).claim(forged, NOW + EXPIRY_MS_MAX).ok).toBe(false);
+    expect(bookOf({ ...lease, fromMs: NOW + 1n }).claim(forged, NOW).ok).toBe(false);
+  });
+
   it("LEASE-8: a signature is valid on only one chain, and a lease without a key has no submitter", async () => {
     const elsewhere = new LeaseBook(ZERO_HASH);
     elsewhere.replace([lease]);
@@ -118,6 +124,19 @@ describe("buckets", () => {
         )
         .get("lease 3");
     expect([of(0), of(1), of(5)]).toEqual([RATE, RATE - 4_000, 1]);
+  });
+
+  it("FREE-1: a lease pays only during its period, in its namespace, and before the expiry", async () => {
+    const given = await submission(500);
+    const paid = (book: LeaseBook, timestamp = NOW): number =>
+      book.finalized({ timestamp, leased: [given] }, isNew).length;
+    expect(paid(bookOf(lease))).toBe(1);
+    expect(paid(bookOf(lease), NOW + EXPIRY_MS_MAX + 1n)).toBe(0);
+    for (const change of [{ fromMs: NOW + 1n }, { untilMs: NOW }, { namespace: NamespaceId(6n) }]) {
+      expect(paid(bookOf({ ...lease, ...change }))).toBe(0);
+    }
+    const elsewhere = { timestamp: NOW, leased: [{ ...given, namespace: NamespaceId(6n) }] };
+    expect(bookOf(lease).allowances(NOW, [elsewhere]).get("lease 3")).toBe(RATE);
   });
 
   it("LEASE-9: changing the submitter on L1 does not refill the bucket", async () => {
