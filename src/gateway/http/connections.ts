@@ -1,10 +1,12 @@
-import type { IncomingMessage, Server, ServerResponse } from "node:http";
+import type { IncomingMessage, Server } from "node:http";
 import { BlockList, isIPv6 } from "node:net";
 import type { Duplex } from "node:stream";
 
 import { addressGroup } from "../../network/networkField.ts";
-import { Quota } from "./load.ts";
+import { limitPipelining } from "../../runtime/pipelining.ts";
+import type { IsPreferred } from "./lessees.ts";
 import type { ApiOptions } from "./options.ts";
+import { Quota } from "./quota.ts";
 
 type Limits = Pick<ApiOptions, "connectionsMax" | "connectionsPerAddressMax" | "proxies">;
 
@@ -20,57 +22,74 @@ function listOf(proxies: ApiOptions["proxies"]): BlockList {
   return list;
 }
 
+interface Connection {
+  readonly address: string;
+  readonly leave: () => void;
+  /** The request that is being served. */
+  request: Pick<IncomingMessage, "complete"> | undefined;
+}
+
 /**
  * API-11: a client cannot lock others out by opening connections. At the limit, the oldest connection without a
- * complete request is closed. Proxies are exempt from the per-address limit, because they serve many clients.
- * Returns a function that exempts a connection from eviction.
+ * complete request is closed, or else one of the address that has the most. Proxies are exempt from the per-address
+ * limit, because they serve many clients. Returns a function that marks a connection as busy for good.
  */
-export function limitConnections(server: Server, limits: Limits): (socket: Duplex) => void {
-  const { connectionsMax, connectionsPerAddressMax } = limits;
+export function limitConnections(
+  server: Server,
+  limits: Limits,
+  isPreferred: IsPreferred = () => false,
+): (socket: Duplex) => void {
   const proxies = listOf(limits.proxies);
-  /** The open connections and their current requests, longest idle first. */
-  const held = new Map<Duplex, Pick<IncomingMessage, "complete"> | undefined>();
-  const places = new Quota(Infinity, connectionsPerAddressMax);
+  /** The open connections, longest idle first. */
+  const held = new Map<Duplex, Connection>();
+  const places = new Quota(limits.connectionsMax, Infinity, isPreferred);
 
   /** A dual-stack server reports IPv4 addresses as IPv4-mapped IPv6 addresses, which `BlockList` handles. */
   function isProxy(address: string): boolean {
     return proxies.check(address, isIPv6(address) ? "ipv6" : "ipv4");
   }
 
-  function makeRoom(): boolean {
-    if (held.size < connectionsMax) return true;
-    for (const [socket, request] of held) {
-      if (request?.complete === true) continue;
-      held.delete(socket);
-      socket.destroy();
-      return true;
+  function close(socket: Duplex): void {
+    held.get(socket)?.leave();
+    held.delete(socket);
+    socket.destroy();
+  }
+
+  function closeIdlest(): void {
+    for (const [socket, { address, request }] of held) {
+      if (request?.complete === true || isPreferred(address)) continue;
+      close(socket);
+      return;
     }
-    return false;
   }
 
   server.on("connection", (socket) => {
     const { remoteAddress = "" } = socket;
     const address = addressGroup(remoteAddress);
-    const isRefused = !isProxy(remoteAddress) && places.exhausted(address) !== undefined;
-    if (isRefused || !makeRoom()) {
-      socket.destroy();
-      return;
-    }
-    const leave = places.take(address, 1);
-    held.set(socket, undefined);
-    socket.once("close", () => {
-      held.delete(socket);
-      leave();
-    });
+    const end = (): void => {
+      close(socket);
+    };
+    const isAllowed = isProxy(remoteAddress) || places.heldBy(address) < limits.connectionsPerAddressMax;
+    if (isAllowed && places.isFull) closeIdlest();
+    const leave = isAllowed ? places.take(address, 1, end) : undefined;
+    if (leave === undefined) end();
+    else held.set(socket.once("close", end), { address, leave, request: undefined });
   });
-  server.on("request", (request: IncomingMessage, response: ServerResponse) => {
+
+  server.on("request", (request, response) => {
     const { socket } = request;
-    if (held.has(socket)) held.set(socket, request);
+    const connection = held.get(socket);
+    if (connection === undefined) return;
+    connection.request = request;
     response.once("close", () => {
-      if (held.delete(socket)) held.set(socket, undefined);
+      connection.request = undefined;
+      if (held.delete(socket)) held.set(socket, connection);
     });
   });
+  limitPipelining(server);
+
   return (socket) => {
-    if (held.has(socket)) held.set(socket, { complete: true });
+    const connection = held.get(socket);
+    if (connection !== undefined) connection.request = { complete: true };
   };
 }

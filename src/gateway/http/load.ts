@@ -1,7 +1,9 @@
 import type { Duplex, Readable, Writable } from "node:stream";
 
 import type { Clock } from "../../runtime/clock.ts";
+import type { IsPreferred } from "./lessees.ts";
 import { ProblemError } from "./problem.ts";
+import { Quota } from "./quota.ts";
 
 /** The maximum number of requests queued to read payloads. */
 export const PAYLOAD_READERS_MAX = 64;
@@ -16,17 +18,24 @@ const RETRY_MS = 1_000;
 
 /**
  * API-9: reads payloads for one request at a time, serving addresses round-robin. An address may queue only as many
- * requests as there are free slots, so a flood from one address leaves half of the slots for others.
+ * requests as there are free slots, so a flood from one address leaves half of the slots for others. Preferred
+ * addresses have twice as many slots.
  */
 export class PayloadQueue {
   /** One queue per address, in the order in which they will be served. */
   readonly #waiting = new Map<string, (() => Promise<void>)[]>();
   #count = 0;
   #isBusy = false;
+  readonly #isPreferred: IsPreferred;
+
+  constructor(isPreferred: IsPreferred) {
+    this.#isPreferred = isPreferred;
+  }
 
   take<T>(address: string, work: () => Promise<T>): Promise<T> {
     const own = this.#waiting.get(address) ?? [];
-    if (own.length >= PAYLOAD_READERS_MAX - this.#count) {
+    const slots = this.#isPreferred(address) ? 2 * PAYLOAD_READERS_MAX : PAYLOAD_READERS_MAX;
+    if (own.length >= slots - this.#count) {
       throw new ProblemError("rate-limited", "too many payload requests are queued", { waiting: own.length }, RETRY_MS);
     }
     this.#count += 1;
@@ -51,40 +60,6 @@ export class PayloadQueue {
   }
 }
 
-/** A per-address limit combined with a global limit. */
-export class Quota {
-  readonly #max: number;
-  readonly #perAddressMax: number;
-  readonly #ofAddress = new Map<string, number>();
-  #taken = 0;
-
-  constructor(max: number, perAddressMax: number) {
-    this.#max = max;
-    this.#perAddressMax = perAddressMax;
-  }
-
-  /** Returns the limit that this address has reached, if any. The last amount taken may overshoot it. */
-  exhausted(address: string): number | undefined {
-    if (this.#taken >= this.#max) return this.#max;
-    return (this.#ofAddress.get(address) ?? 0) >= this.#perAddressMax ? this.#perAddressMax : undefined;
-  }
-
-  /** Reserves `amount`. Call the returned function exactly once to release it. */
-  take(address: string, amount: number): () => void {
-    this.#count(address, amount);
-    return () => {
-      this.#count(address, -amount);
-    };
-  }
-
-  #count(address: string, change: number): void {
-    const own = (this.#ofAddress.get(address) ?? 0) + change;
-    if (own === 0) this.#ofAddress.delete(address);
-    else this.#ofAddress.set(address, own);
-    this.#taken += change;
-  }
-}
-
 /** Limits on the bytes of large requests still being received, per address and in total. */
 export const ARRIVING_BYTES_PER_ADDRESS_MAX = 16 * 1024 * 1024;
 export const ARRIVING_BYTES_MAX = 256 * 1024 * 1024;
@@ -93,16 +68,19 @@ const SHORT_REQUEST_BYTES = 256 * 1024;
 
 /** API-14: limits the large requests that are still being received. */
 export class ArrivingRequests {
-  readonly #bytes = new Quota(ARRIVING_BYTES_MAX, ARRIVING_BYTES_PER_ADDRESS_MAX);
+  readonly #bytes: Quota;
+
+  constructor(isPreferred: IsPreferred) {
+    this.#bytes = new Quota(ARRIVING_BYTES_MAX, ARRIVING_BYTES_PER_ADDRESS_MAX, isPreferred);
+  }
 
   /** Tracks a request until it is fully received. Throws `ProblemError` if a limit has been reached. */
   add(address: string, length: number, request: Readable, socket: Duplex): void {
     if (length <= SHORT_REQUEST_BYTES) return;
-    const maximum = this.#bytes.exhausted(address);
-    if (maximum !== undefined) {
-      throw new ProblemError("rate-limited", "too many large uploads are in progress", { maximum }, RETRY_MS);
-    }
-    whenClosed(request, socket, this.#bytes.take(address, length));
+    const release = this.#bytes.take(address, length, () => socket.destroy());
+    if (release === undefined)
+      throw new ProblemError("rate-limited", "too many large uploads are in progress", {}, RETRY_MS);
+    whenClosed(request, socket, release);
   }
 }
 
@@ -110,30 +88,34 @@ export class ArrivingRequests {
 export class UnsentResponses {
   readonly #clock: Clock;
   readonly #sendTimeoutMs: number;
-  readonly #bytes = new Quota(UNSENT_BYTES_MAX, UNSENT_BYTES_PER_ADDRESS_MAX);
+  readonly #bytes: Quota;
 
-  constructor(clock: Clock, sendTimeoutMs: number) {
+  constructor(clock: Clock, sendTimeoutMs: number, isPreferred: IsPreferred) {
+    this.#bytes = new Quota(UNSENT_BYTES_MAX, UNSENT_BYTES_PER_ADDRESS_MAX, isPreferred);
     this.#clock = clock;
     this.#sendTimeoutMs = sendTimeoutMs;
   }
 
   /** Throws `ProblemError` if too much data is unread for this client to get another large response. */
   assertRoom(address: string): void {
-    const maximum = this.#bytes.exhausted(address);
-    if (maximum === undefined) return;
-    throw new ProblemError("rate-limited", "too many responses are still unread", { maximum }, RETRY_MS);
+    if (this.#bytes.exhausted(address, SMALL_BYTES) !== undefined) throw unread();
   }
 
-  /** Tracks a response until it has been sent, and closes the connection on timeout. */
+  /** Tracks a response until it has been sent, and closes the connection on timeout. Throws like `assertRoom`. */
   add(address: string, length: number, response: Writable, socket: Duplex): void {
     if (length <= SMALL_BYTES) return;
-    const release = this.#bytes.take(address, length);
+    const release = this.#bytes.take(address, length, () => socket.destroy());
+    if (release === undefined) throw unread();
     const cancel = this.#clock.setTimer(this.#sendTimeoutMs + length / BYTES_PER_MS_MIN, () => socket.destroy());
     whenClosed(response, socket, () => {
       cancel();
       release();
     });
   }
+}
+
+function unread(): ProblemError {
+  return new ProblemError("rate-limited", "too many responses are still unread", {}, RETRY_MS);
 }
 
 /**
@@ -153,6 +135,6 @@ export function whenClosed(message: Readable | Writable, socket: Duplex, listene
     listener();
   };
   message.once("close", close);
-  // Each pipelined request adds a listener. The quotas bound their number, so Node's leak warning would only be noise.
+  // Each pipelined request adds listeners. API-11 bounds their number, so Node's leak warning would only be noise.
   socket.setMaxListeners(0).once("close", close);
 }

@@ -20,12 +20,14 @@ import { asProblem, refuseSocket, sendProblem } from "./failures.ts";
 import { createHandlers, type PublicNetwork } from "./handlers.ts";
 import { createApiMetrics, type ApiMetrics } from "./metrics.ts";
 import { openApiDocument } from "./openApi.ts";
-import { ArrivingRequests, PayloadQueue, Quota, UnsentResponses, whenClosed } from "./load.ts";
+import { Lessees } from "./lessees.ts";
+import { ArrivingRequests, PayloadQueue, UnsentResponses, whenClosed } from "./load.ts";
 import { defaultApiOptions, type ApiOptions } from "./options.ts";
 import { PAGE_PATH, pageOf, type Page } from "./page.ts";
 import { ProblemError } from "./problem.ts";
 import type { HealthProblem, NodeQueries } from "../../api/nodeQueries.ts";
 import { QUESTIONS_PATH, servedFrom } from "./questions.ts";
+import { Quota } from "./quota.ts";
 import { OCTETS, STREAM_PATH, streamQuery } from "./routes.ts";
 import { serveSubscriber } from "./stream.ts";
 import { Turns } from "./turns.ts";
@@ -74,7 +76,7 @@ interface Context extends ApiDependencies {
   readonly registry: Registry;
   readonly metrics: ApiMetrics;
   readonly limits: ApiOptions;
-  readonly turns: Turns;
+  readonly lessees: Lessees;
   readonly payloadQueue: PayloadQueue;
   readonly unsent: UnsentResponses;
 }
@@ -84,15 +86,17 @@ export async function createApi(dependencies: ApiDependencies): Promise<Api> {
   const registry = dependencies.registry ?? new Registry();
   const app = createServer(dependencies, limits);
   const { clock } = dependencies;
+  const lessees = new Lessees();
+  const { isPreferred } = lessees;
   const context = {
     ...dependencies,
     app,
     registry,
     metrics: createApiMetrics(registry),
     limits,
-    turns: new Turns(),
-    payloadQueue: new PayloadQueue(),
-    unsent: new UnsentResponses(clock, limits.sendTimeoutMs),
+    lessees,
+    payloadQueue: new PayloadQueue(isPreferred),
+    unsent: new UnsentResponses(clock, limits.sendTimeoutMs, isPreferred),
   };
   addFailures(context);
   allowCrossOrigin(context.app);
@@ -107,7 +111,7 @@ export async function createApi(dependencies: ApiDependencies): Promise<Api> {
   });
   await app.register(fastifyWebsocket, { options: { maxPayload: SUBSCRIBER_MESSAGE_BYTES_MAX } });
   addAdmission(context);
-  const waiters = createWaiters(dependencies.queries, clock);
+  const waiters = createWaiters(dependencies.queries, clock, isPreferred);
   app.addHook("onClose", (_app, done) => {
     waiters.close();
     done();
@@ -116,7 +120,7 @@ export async function createApi(dependencies: ApiDependencies): Promise<Api> {
     createHandlers(dependencies.queries, waiters, dependencies.config, dependencies.network),
   );
   for (const endpoint of Object.values(endpoints)) addEndpoint(context, endpoint);
-  addStream(context, limitConnections(app.server, limits));
+  addStream(context, limitConnections(app.server, limits, isPreferred));
   addQuestions(context);
   addOperations(context);
   addPage(context);
@@ -175,8 +179,9 @@ function addMeasurement({ app, metrics }: Context): void {
 }
 
 /** A request waits for its turn before its body is read. The API accepts JSON and raw bytes, but no text or forms. */
-function addAdmission({ app, config, turns }: Context): void {
-  const arriving = new ArrivingRequests();
+function addAdmission({ app, config, lessees }: Context): void {
+  const arriving = new ArrivingRequests(lessees.isPreferred);
+  const turns = new Turns(lessees.isPreferred);
   const longest = bodyLimit(config.limits);
   app.addHook("onRequest", ({ headers, ip, raw }, _reply, done) => {
     const length = Number(headers["content-length"] ?? (headers["transfer-encoding"] === undefined ? 0 : longest));
@@ -204,7 +209,7 @@ function addEndpoint(context: Context, { route, answer }: Endpoint): void {
       const caller: Caller = {
         address,
         usedLease: (lease) => {
-          context.turns.prefer(address, lease);
+          context.lessees.used(address, lease);
         },
         onLeave: (listener) => {
           whenClosed(reply.raw, request.socket, listener);
@@ -262,11 +267,11 @@ function refuseOtherMethods(app: FastifyInstance, allowed: string, path: string)
 }
 
 function addStream(
-  { app, queries, clock, metrics, limits, logger }: Context,
+  { app, queries, clock, metrics, limits, logger, lessees }: Context,
   keepOpen: (socket: Duplex) => void,
 ): void {
   const context = { queries, clock, metrics, sendTimeoutMs: limits.sendTimeoutMs };
-  const places = new Quota(limits.subscribersMax, limits.subscribersPerAddressMax);
+  const places = new Quota(limits.subscribersMax, limits.subscribersPerAddressMax, lessees.isPreferred);
   const subscribers = new WeakSet<Duplex>();
   // Node removes its timeouts and its error handler from an upgraded socket, even if the upgrade then fails.
   app.server.on("upgrade", (_request, socket) => {
@@ -281,7 +286,7 @@ function addStream(
     preValidation: (request, _reply, done) => {
       decode(streamQuery, request.query, "query");
       if (!request.ws) throw new ProblemError("malformed-request", "this route is a WebSocket");
-      const maximum = places.exhausted(addressGroup(request.ip));
+      const maximum = places.exhausted(addressGroup(request.ip), 1);
       if (maximum !== undefined) {
         throw new ProblemError(
           "too-many-subscribers",
@@ -297,10 +302,17 @@ function addStream(
     },
     wsHandler: (socket, request) => {
       const { from } = decode(streamQuery, request.query, "query");
+      const end = (): void => {
+        socket.terminate();
+      };
+      const leave = places.take(addressGroup(request.ip), 1, end);
+      if (leave === undefined) {
+        end();
+        return;
+      }
       // Subscribers have their own limits (API-6).
       subscribers.add(request.socket);
       keepOpen(request.socket);
-      const leave = places.take(addressGroup(request.ip), 1);
       serveSubscriber(context, socket, from)
         .catch((error: unknown) => {
           logger.error("stream failed", { error });

@@ -1,4 +1,4 @@
-import { setNewest } from "../../runtime/keepNewest.ts";
+import type { IsPreferred } from "./lessees.ts";
 import { ProblemError } from "./problem.ts";
 
 /** An address may queue only as many requests as there are free slots, but it may always queue one. */
@@ -13,12 +13,8 @@ const PARSE_MS = 0.1;
 const BODY_BYTES_PER_MS = 50_000;
 /** An address whose queue is older than this may not add uploads to it. */
 export const DELAY_MS_MAX = 200;
-/** An address is preferred for this long after it has used a lease. */
-export const PREFERRED_MS = 30_000;
 /** A preferred address may always queue this many requests. */
 export const PREFERRED_QUEUED = 16;
-/** More than the leases of two days (LEASE-2). */
-const LEASES_MAX = 2_048;
 const RETRY_MS = 1_000;
 
 interface Request {
@@ -39,10 +35,7 @@ interface Queue {
  * uses a lease waits for neither (API-16). The three kinds take turns, so none can starve the others.
  */
 export class Turns {
-  /** Until when each address is preferred. */
-  readonly #preferredUntilMs = new Map<string, number>();
-  /** The address that is preferred because of each lease. */
-  readonly #holders = new Map<bigint, { readonly address: string; readonly untilMs: number }>();
+  readonly #isPreferred: IsPreferred;
   readonly #preferred = new Map<string, Queue>();
   readonly #new = new Map<string, Queue>();
   readonly #backlogged = new Map<string, Queue>();
@@ -50,17 +43,8 @@ export class Turns {
   #arrivals = 0;
   #isScheduled = false;
 
-  /**
-   * API-16: prefers an address that has used a lease. Each lease covers one address at a time, and that address keeps
-   * it for as long as it goes on submitting, so replaying its transactions from elsewhere gains nothing.
-   */
-  prefer(address: string, lease: bigint): void {
-    const nowMs = performance.now();
-    const holder = this.#holders.get(lease);
-    if (holder !== undefined && holder.address !== address && holder.untilMs > nowMs) return;
-    const untilMs = nowMs + PREFERRED_MS;
-    setNewest(this.#holders, lease, { address, untilMs }, LEASES_MAX);
-    setNewest(this.#preferredUntilMs, address, untilMs, LEASES_MAX);
+  constructor(isPreferred: IsPreferred) {
+    this.#isPreferred = isPreferred;
   }
 
   /**
@@ -70,7 +54,7 @@ export class Turns {
   take(address: string, bodyBytes: number, start: () => void): void {
     this.#arrivals += 1;
     const queuedAtMs = performance.now();
-    const isPreferred = queuedAtMs < (this.#preferredUntilMs.get(address) ?? -Infinity);
+    const isPreferred = this.#isPreferred(address);
     const line = [this.#preferred, this.#backlogged].find((each) => each.has(address)) ?? this.#new;
     const queue = line.get(address) ?? { requests: [], creditMs: 0 };
     const waiting = queue.requests.length;

@@ -2,7 +2,8 @@ import type { Hash } from "../../crypto/hash.ts";
 import type { NodeQueries, TransactionPlace } from "../../api/nodeQueries.ts";
 import type { NamespaceId } from "../../protocol/scalars.ts";
 import type { Clock } from "../../runtime/clock.ts";
-import { Quota } from "./load.ts";
+import type { IsPreferred } from "./lessees.ts";
+import { Quota } from "./quota.ts";
 
 /** How long a request waits for its transaction to become final. */
 export const WAIT_MS = 5_000;
@@ -34,7 +35,7 @@ export interface Awaited {
 /** Requests that wait until a transaction is final. */
 export interface Waiters {
   /**
-   * Resolves when the transaction is final. Resolves to undefined after `WAIT_MS`, when the client has disconnected, or at once
+   * Resolves when the transaction is final. Resolves to undefined after `WAIT_MS`, when the client has disconnected, or earlier
    * if too many requests are waiting.
    */
   finality(transaction: Awaited, caller: Pick<Caller, "address" | "onLeave">): Promise<FinalPlace | undefined>;
@@ -42,8 +43,12 @@ export interface Waiters {
 }
 
 /** After every final block, each waiting request looks for its transaction again. */
-export function createWaiters(queries: Pick<NodeQueries, "transaction" | "subscribe">, clock: Clock): Waiters {
-  const quota = new Quota(WAITING_BYTES_MAX, WAITING_BYTES_PER_ADDRESS_MAX);
+export function createWaiters(
+  queries: Pick<NodeQueries, "transaction" | "subscribe">,
+  clock: Clock,
+  isPreferred: IsPreferred,
+): Waiters {
+  const quota = new Quota(WAITING_BYTES_MAX, WAITING_BYTES_PER_ADDRESS_MAX, isPreferred);
   const sleepers = new Set<() => void>();
   let blocks = 0;
   const unsubscribe = queries.subscribe(() => {
@@ -53,8 +58,6 @@ export function createWaiters(queries: Pick<NodeQueries, "transaction" | "subscr
 
   return {
     finality: async ({ namespace, hash, bytes }, caller) => {
-      if (quota.exhausted(caller.address) !== undefined) return undefined;
-      const release = quota.take(caller.address, WAITER_BYTES + bytes);
       let hasEnded = false;
       const isOver = (): boolean => hasEnded;
       let wake: () => void = () => undefined;
@@ -62,6 +65,8 @@ export function createWaiters(queries: Pick<NodeQueries, "transaction" | "subscr
         hasEnded = true;
         wake();
       };
+      const release = quota.take(caller.address, WAITER_BYTES + bytes, end);
+      if (release === undefined) end();
       const cancel = clock.setTimer(WAIT_MS, end);
       caller.onLeave(end);
       try {
@@ -81,7 +86,7 @@ export function createWaiters(queries: Pick<NodeQueries, "transaction" | "subscr
         }
       } finally {
         cancel();
-        release();
+        release?.();
       }
     },
     close: unsubscribe,

@@ -38,25 +38,25 @@ async function receive(...requests: readonly string[]) {
 
 describe("a client that disconnects frees its quota", () => {
   it("API-10: frees the quota if the response is not ready yet", async () => {
-    const unsent = new UnsentResponses(systemClock, 1_000);
+    const unsent = new UnsentResponses(systemClock, 1_000, () => false);
     const { response, socket, disconnect } = await receive(GET);
     await disconnect();
     unsent.add("attacker", UNSENT_BYTES_MAX, response, socket);
-    expect(() => unsent.assertRoom("user")).not.toThrow();
+    expect(() => unsent.assertRoom("attacker")).not.toThrow();
   });
 
   it("API-10: while its response is pipelined behind another one", async () => {
-    const unsent = new UnsentResponses(systemClock, 1_000);
+    const unsent = new UnsentResponses(systemClock, 1_000, () => false);
     const { response, socket, disconnect } = await receive(GET, GET);
     unsent.add("attacker", UNSENT_BYTES_MAX, response, socket);
-    expect(() => unsent.assertRoom("user")).toThrow();
+    expect(() => unsent.assertRoom("attacker")).toThrow();
     await disconnect();
-    expect(() => unsent.assertRoom("user")).not.toThrow();
+    expect(() => unsent.assertRoom("attacker")).not.toThrow();
   });
 
   it("API-14: after its incomplete upload was rejected", async () => {
-    const arriving = new ArrivingRequests();
-    const upload = (): void => arriving.add("user", 1_000_000, new PassThrough(), new PassThrough());
+    const arriving = new ArrivingRequests(() => false);
+    const upload = (): void => arriving.add("attacker", 1_000_000, new PassThrough(), new PassThrough());
     const { request, response, socket, disconnect } = await receive(INCOMPLETE_POST);
     arriving.add("attacker", ARRIVING_BYTES_MAX, request, socket);
     expect(upload).toThrow();

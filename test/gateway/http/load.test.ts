@@ -21,6 +21,7 @@ import { NamespaceId } from "../../../src/protocol/scalars.ts";
 import * as Transaction from "../../../src/protocol/Transaction.ts";
 import { systemClock, type Clock } from "../../../src/runtime/clock.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
+import { PIPELINED_MAX } from "../../../src/runtime/pipelining.ts";
 import { manualClock } from "../../support/manualClock.ts";
 import { Chain, config, makeCommittee } from "./chain.ts";
 import { memoryNode } from "./memoryNode.ts";
@@ -47,15 +48,15 @@ async function start(payloadBytes: number, dependencies: Partial<ApiDependencies
   return api.listen({ host: "127.0.0.1", port: 0 });
 }
 
-function dial(base: string): { readonly socket: Socket; readonly closed: Promise<void> } {
-  const socket = connect(Number(new URL(base).port), "127.0.0.1");
+function dial(base: string, localAddress = "127.0.0.1"): { readonly socket: Socket; readonly closed: Promise<void> } {
+  const socket = connect({ port: Number(new URL(base).port), host: "127.0.0.1", localAddress });
   closers.push(() => socket.destroy());
   const closed = new Promise<void>((resolve) => socket.on("close", () => resolve()).on("error", () => undefined));
   return { socket, closed };
 }
 
 it("API-14: limits large uploads per address, and always admits small requests", () => {
-  const arriving = new ArrivingRequests();
+  const arriving = new ArrivingRequests(() => false);
   const long = ARRIVING_BYTES_PER_ADDRESS_MAX / 4;
   const requests = Array.from({ length: 4 }, () => new PassThrough());
   for (const request of requests) arriving.add("a", long, request, new PassThrough());
@@ -71,7 +72,7 @@ it("API-14: limits large uploads per address, and always admits small requests",
 
 describe("client load limits", () => {
   it("API-9: payloads are read for one request at a time, and addresses take turns", async () => {
-    const turns = new PayloadQueue();
+    const turns = new PayloadQueue(() => false);
     const events: string[] = [];
     const ask = (address: string, name: string): Promise<string> =>
       turns.take(address, async () => {
@@ -90,7 +91,7 @@ describe("client load limits", () => {
   });
 
   it(`API-9: a flooding address leaves half of the ${String(PAYLOAD_READERS_MAX)} slots for others`, async () => {
-    const turns = new PayloadQueue();
+    const turns = new PayloadQueue(() => false);
     const work = (): Promise<void> => Promise.resolve();
     const flood = (address: string): Promise<void>[] => {
       const taken: Promise<void>[] = [];
@@ -108,8 +109,8 @@ describe("client load limits", () => {
     expect(flood("b").length).toBe(33);
   });
 
-  it("API-10: withholds large responses, per address and globally, while too many bytes are unread", () => {
-    const unsent = new UnsentResponses(systemClock, 1_000);
+  it("API-10: withholds large responses, while too many of an address's bytes are unread", () => {
+    const unsent = new UnsentResponses(systemClock, 1_000, () => false);
     const add = (address: string, bytes: number): PassThrough => {
       const response = new PassThrough();
       unsent.add(address, bytes, response, new PassThrough());
@@ -117,19 +118,30 @@ describe("client load limits", () => {
     };
     const first = add("a", UNSENT_BYTES_PER_ADDRESS_MAX - 1);
     unsent.assertRoom("a");
-    const second = add("a", 100_000);
+    add("a", 100_000);
+    expect(() => add("a", 100_000)).toThrow("still unread");
     expect(() => {
       unsent.assertRoom("a");
     }).toThrow("still unread");
     unsent.assertRoom("b");
     first.emit("close");
     unsent.assertRoom("a");
-    const all = add("c", UNSENT_BYTES_MAX);
-    expect(() => {
-      unsent.assertRoom("b");
-    }).toThrow("still unread");
-    for (const response of [second, all]) response.emit("close");
-    unsent.assertRoom("c");
+  });
+
+  it("API-17: disconnects the address with the most unread bytes to make room for another", () => {
+    const unsent = new UnsentResponses(systemClock, 1_000, () => false);
+    const [hog, user] = [new PassThrough(), new PassThrough()];
+    unsent.add("hog", UNSENT_BYTES_MAX, new PassThrough(), hog);
+    unsent.add("user", 100_000, new PassThrough(), user);
+    expect([hog.destroyed, user.destroyed]).toEqual([true, false]);
+  });
+
+  it("API-9: a preferred address can read payloads while others have taken every slot", () => {
+    const turns = new PayloadQueue((address) => address === "rollup");
+    const ask = (address: string) => () => void turns.take(address, () => new Promise(() => undefined));
+    for (let address = 0; address < PAYLOAD_READERS_MAX; address++) ask(String(address))();
+    expect(ask("stranger")).toThrow("too many payload requests");
+    expect(ask("rollup")).not.toThrow();
   });
 
   it("API-10: a client that asks for payloads and does not read them is disconnected", async () => {
@@ -177,7 +189,7 @@ describe("client load limits", () => {
     }
   });
 
-  it("API-11: drops a new connection if all existing ones are being served", async () => {
+  it("API-11: if all connections are being served, only a lighter address gets a new one", async () => {
     const { queries } = memoryNode(new Chain([makeCommittee(1)]));
     const asked = new Set<bigint>();
     const transaction: typeof queries.transaction = (namespace, hash) => {
@@ -195,6 +207,42 @@ describe("client load limits", () => {
     await expect.poll(() => asked.size).toBe(held.length);
     await dial(base).closed;
     expect(held.some(({ socket }) => socket.destroyed)).toBe(false);
+    // Only Linux has more than one loopback address by default.
+    if (process.platform !== "linux") return;
+    const { socket } = dial(base, "127.0.0.2");
+    socket.write("GET /healthz HTTP/1.1\r\nhost: node\r\n\r\n");
+    expect(String(await once(socket, "data"))).toContain("200 OK");
+    await held[0]?.closed;
+  });
+
+  it("API-11: closes a connection that pipelines too many requests, and serves none of them", async () => {
+    const { queries } = memoryNode(new Chain([makeCommittee(1)]));
+    let served = 0;
+    const health: typeof queries.health = () => {
+      served += 1;
+      return queries.health();
+    };
+    const base = await start(0, { queries: { ...queries, health } });
+    const request = "GET /healthz HTTP/1.1\r\nhost: node\r\n\r\n";
+    const flood = dial(base);
+    flood.socket.resume().write(request.repeat(1_000));
+    await flood.closed;
+    expect(served).toBe(0);
+    const modest = dial(base);
+    modest.socket.resume().write(request.repeat(PIPELINED_MAX));
+    await expect.poll(() => served).toBe(PIPELINED_MAX);
+  });
+
+  it("API-16: a leased submission protects its address's connection from eviction", async () => {
+    const { queries } = memoryNode(new Chain([makeCommittee(1)]));
+    const submit: typeof queries.submit = () => Promise.resolve({ kind: "accepted", lease: 1n });
+    const base = await start(0, { queries: { ...queries, submit }, options: { connectionsMax: 1 } });
+    const rollup = dial(base);
+    const head = `POST /v1/namespaces/1/transactions HTTP/1.1\r\nhost: node\r\ncontent-type: ${OCTETS}\r\n`;
+    rollup.socket.write(`${head}content-length: 1\r\n\r\n1`);
+    expect(String(await once(rollup.socket, "data"))).toContain("202");
+    await dial(base).closed;
+    expect(rollup.socket.destroyed).toBe(false);
   });
 
   it("API-11: leaves slots for others, however many connections one address opens", async () => {
@@ -227,7 +275,6 @@ describe("client load limits", () => {
   it.each([
     ["a failed upgrade", "GET /%zz HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n", 60_000],
     ["a malformed request", "not HTTP\r\n\r\n", 600_000],
-    ["pipelined requests", "GET /openapi.json HTTP/1.1\r\nHost: a\r\n\r\n".repeat(400), 200],
   ])("API-11: frees the connection of a client that goes silent after %s", async (_, request, sendTimeoutMs) => {
     const options = { connectionsPerAddressMax: 1, proxies: [], sendTimeoutMs, requestTimeoutMs: sendTimeoutMs };
     const base = await start(0, { clock: hastyClock, options });

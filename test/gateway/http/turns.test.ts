@@ -2,14 +2,8 @@ import { setImmediate } from "node:timers/promises";
 
 import { afterEach, expect, it, vi } from "vitest";
 
-import {
-  DELAY_MS_MAX,
-  PREFERRED_MS,
-  PREFERRED_QUEUED,
-  QUANTUM_MS,
-  QUEUED_MAX,
-  Turns,
-} from "../../../src/gateway/http/turns.ts";
+import { Lessees, PREFERRED_MS } from "../../../src/gateway/http/lessees.ts";
+import { DELAY_MS_MAX, PREFERRED_QUEUED, QUANTUM_MS, QUEUED_MAX, Turns } from "../../../src/gateway/http/turns.ts";
 
 afterEach(() => {
   vi.restoreAllMocks();
@@ -18,7 +12,7 @@ afterEach(() => {
 it("API-15: an address pays for the time that its handlers use, even after they have returned a promise", async () => {
   let nowMs = 0;
   vi.spyOn(performance, "now").mockImplementation(() => nowMs);
-  const turns = new Turns();
+  const turns = new Turns(() => false);
   const order: string[] = [];
   const handle = async (address: string, ms: number): Promise<void> => {
     order.push(address);
@@ -34,7 +28,8 @@ it("API-15: an address pays for the time that its handlers use, even after they 
 function setUp() {
   const time = { nowMs: 0 };
   vi.spyOn(performance, "now").mockImplementation(() => time.nowMs);
-  const turns = new Turns();
+  const lessees = new Lessees();
+  const turns = new Turns(lessees.isPreferred);
   const order: string[] = [];
   const queue = (address: string, count: number, bodyBytes = 0): void => {
     for (let i = 0; i < count; i++) {
@@ -44,7 +39,7 @@ function setUp() {
       });
     }
   };
-  return { time, order, queue, turns };
+  return { time, order, queue, lessees };
 }
 
 it("API-15: a backlog leaves the event loop free, and a new address does not wait for it", async () => {
@@ -82,7 +77,7 @@ it("API-15: an address whose requests are late may not upload more, but others m
 });
 
 it("API-15: one address can fill half of the queue, and a new address is always admitted", () => {
-  const turns = new Turns();
+  const turns = new Turns(() => false);
   const fill = (address: string): number => {
     for (let taken = 0; ; taken++) {
       try {
@@ -98,8 +93,8 @@ it("API-15: one address can fill half of the queue, and a new address is always 
 });
 
 it("API-16: an address that uses a lease gets every third turn, however many other addresses wait", async () => {
-  const { order, queue, turns } = setUp();
-  turns.prefer("rollup", 1n);
+  const { order, queue, lessees } = setUp();
+  lessees.used("rollup", 1n);
   for (let address = 0; address < QUEUED_MAX; address++) queue(String(address), 1);
   queue("rollup", PREFERRED_QUEUED);
   expect(() => {
@@ -110,16 +105,16 @@ it("API-16: an address that uses a lease gets every third turn, however many oth
 });
 
 it("API-16: a lease covers one address, and moves to another only after the first has been idle", async () => {
-  const { time, order, queue, turns } = setUp();
+  const { time, order, queue, lessees } = setUp();
   const firstOf = async (...addresses: readonly string[]): Promise<string | undefined> => {
     for (const address of addresses) queue(address, 1);
     while (order.length < addresses.length) await setImmediate();
     return order.splice(0)[0];
   };
-  turns.prefer("rollup", 1n);
-  turns.prefer("standby", 1n);
+  lessees.used("rollup", 1n);
+  lessees.used("standby", 1n);
   expect(await firstOf("stranger", "standby", "rollup")).toBe("rollup");
   time.nowMs += PREFERRED_MS;
-  turns.prefer("standby", 1n);
+  lessees.used("standby", 1n);
   expect(await firstOf("stranger", "rollup", "standby")).toBe("standby");
 });

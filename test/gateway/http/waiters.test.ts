@@ -122,7 +122,7 @@ it("a client can wait for a transaction that has not been submitted yet", async 
 describe("clients that wait for their transaction", () => {
   it("are limited per address and in total, and free their slot on leaving", async () => {
     const node = memoryNode(new Chain([makeCommittee(1)]));
-    const waiters = createWaiters(node.queries, manualClock());
+    const waiters = createWaiters(node.queries, manualClock(), () => false);
     const wait = (address: string, bytes: number) => {
       let leave: () => void = () => undefined;
       const place = waiters.finality({ ...awaited, bytes }, { address, onLeave: (listener) => (leave = listener) });
@@ -135,9 +135,12 @@ describe("clients that wait for their transaction", () => {
     for (let taken = WAITING_BYTES_PER_ADDRESS_MAX; taken < WAITING_BYTES_MAX; taken += whole + WAITER_BYTES) {
       others.push(wait(`b${String(taken)}`, whole));
     }
-    expect(await wait("c", 0).place).toBeUndefined();
-    first.leave();
+    expect(await wait("c", whole).place).toBeUndefined();
+    // API-17: a lighter client takes the place of the heaviest.
+    const light = wait("c", 0);
     expect(await first.place).toBeUndefined();
+    light.leave();
+    expect(await light.place).toBeUndefined();
     const again = wait("a", 0);
     await node.queries.submit(transaction);
     await node.finalize();
@@ -145,6 +148,16 @@ describe("clients that wait for their transaction", () => {
     expect(await Promise.all([...others, again].map((each) => each.place))).toEqual(
       [...others, again].map(() => place),
     );
+  });
+
+  it("learn of a transaction that is already final, even if there is no room to wait", async () => {
+    const node = memoryNode(new Chain([makeCommittee(1)]));
+    const waiters = createWaiters(node.queries, manualClock(), () => false);
+    const caller = { address: "a", onLeave: () => undefined };
+    await node.queries.submit(transaction);
+    await node.finalize();
+    void waiters.finality({ ...awaited, namespace: NamespaceId(8n), bytes: WAITING_BYTES_PER_ADDRESS_MAX }, caller);
+    expect(await waiters.finality(awaited, caller)).toMatchObject({ kind: "finalized" });
   });
 
   it("do not miss a block that becomes final during a lookup", async () => {
@@ -157,7 +170,7 @@ describe("clients that wait for their transaction", () => {
       if (asked === 1) await node.finalize();
       return found;
     };
-    const waiters = createWaiters({ ...node.queries, transaction: place }, manualClock());
+    const waiters = createWaiters({ ...node.queries, transaction: place }, manualClock(), () => false);
     const caller = { address: "a", onLeave: () => undefined };
     expect(await waiters.finality(awaited, caller)).toMatchObject({ height: 1n });
   });

@@ -1,0 +1,95 @@
+import type { IsPreferred } from "./lessees.ts";
+
+/** A preferred address is safe from eviction while it holds no more than this share of the total. */
+const PROTECTED_SHARE = 1 / 8;
+
+interface Holding {
+  readonly evict: () => void;
+}
+
+interface Holder {
+  amount: number;
+  /** Oldest first. */
+  readonly holdings: Set<Holding>;
+}
+
+/**
+ * API-17: shares a resource among addresses, with a limit for each and one for all. When the resource runs out, the
+ * address that holds the most gives way to a lighter or a preferred one, so a few addresses cannot lock everyone out.
+ * The last amount taken may overshoot either limit.
+ */
+export class Quota {
+  readonly #max: number;
+  readonly #perAddressMax: number;
+  readonly #isPreferred: IsPreferred;
+  readonly #holders = new Map<string, Holder>();
+  #taken = 0;
+
+  constructor(max: number, perAddressMax: number, isPreferred: IsPreferred) {
+    this.#max = max;
+    this.#perAddressMax = perAddressMax;
+    this.#isPreferred = isPreferred;
+  }
+
+  get isFull(): boolean {
+    return this.#taken >= this.#max;
+  }
+
+  heldBy(address: string): number {
+    return this.#holders.get(address)?.amount ?? 0;
+  }
+
+  /** Returns the limit that keeps this address from taking `amount`, if any. */
+  exhausted(address: string, amount: number): number | undefined {
+    if (this.heldBy(address) >= this.#perAddressMax) return this.#perAddressMax;
+    return this.isFull && this.#victimFor(address, amount) === undefined ? this.#max : undefined;
+  }
+
+  /**
+   * Reserves `amount` and returns a function that releases it, or returns undefined if there is no room. `evict` is called
+   * if the amount is later given to another address, and must then free the resource. Releasing twice is harmless.
+   */
+  take(address: string, amount: number, evict: () => void): (() => void) | undefined {
+    if (this.heldBy(address) >= this.#perAddressMax) return undefined;
+    while (this.isFull) {
+      const [oldest] = this.#victimFor(address, amount)?.holdings ?? [];
+      if (oldest === undefined) return undefined;
+      oldest.evict();
+    }
+    const holder = this.#holders.get(address) ?? { amount: 0, holdings: new Set() };
+    const release = (): void => {
+      if (!holder.holdings.delete(holding)) return;
+      holder.amount -= amount;
+      this.#taken -= amount;
+      if (holder.holdings.size === 0) this.#holders.delete(address);
+    };
+    const holding = {
+      evict: (): void => {
+        release();
+        evict();
+      },
+    };
+    holder.holdings.add(holding);
+    holder.amount += amount;
+    this.#taken += amount;
+    this.#holders.set(address, holder);
+    return release;
+  }
+
+  #victimFor(address: string, amount: number): Holder | undefined {
+    const wanted = this.heldBy(address) + amount;
+    // Equals do not evict each other, or nobody would finish.
+    let most = this.#isProtected(address, wanted) ? 0 : wanted;
+    let victim: Holder | undefined;
+    for (const [other, holder] of this.#holders) {
+      if (holder.amount <= most || this.#isProtected(other, holder.amount)) continue;
+      most = holder.amount;
+      victim = holder;
+    }
+    return victim;
+  }
+
+  #isProtected(address: string, amount: number): boolean {
+    return amount <= PROTECTED_SHARE * this.#max && this.#isPreferred(address);
+  }
+}
