@@ -36,6 +36,7 @@ console.log(`leased         lease ${String(id)} for ${String(cost)} of the token
 const client = await clientFromNetworkFile(path, {
   leases: [leaseWithKey(id, namespace, seed)],
 });
+// The lease begins tomorrow, so this submission still uses the free lane.
 const { confirmation } = await client.submit(namespace, new TextEncoder().encode(`hello at ${String(Date.now())}`));
 console.log(`final          at height ${String(confirmation.header.height)}`);
 provider.destroy();

@@ -3,7 +3,7 @@ import fastify, { type FastifyInstance } from "fastify";
 
 import { ConfigError } from "../../src/config/configTable.ts";
 import type { Logger } from "../../src/runtime/logger.ts";
-import { limitPipelining } from "../../src/runtime/pipelining.ts";
+import { limitParsing } from "../../src/runtime/httpParsing.ts";
 import { isAuthorized } from "./auth.ts";
 import type { DashboardOptions } from "./dashboard.ts";
 import type { Metrics } from "../metrics/metrics.ts";
@@ -42,7 +42,7 @@ export async function startHttp(options: HttpOptions): Promise<HttpServer> {
     requestTimeout: 30_000,
     forceCloseConnections: true,
   });
-  limitPipelining(app.server);
+  limitParsing(app.server);
   await app.register(fastifyRateLimit, { max: REQUESTS_PER_MINUTE_MAX, timeWindow: 60_000 });
   addReads(app, options);
   addAdministration(app, options);

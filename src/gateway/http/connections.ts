@@ -3,12 +3,17 @@ import { BlockList, isIPv6 } from "node:net";
 import type { Duplex } from "node:stream";
 
 import { addressGroup } from "../../network/networkField.ts";
-import { limitPipelining } from "../../runtime/pipelining.ts";
+import { limitParsing } from "../../runtime/httpParsing.ts";
+import { setNewest } from "../../runtime/keepNewest.ts";
 import type { IsPreferred } from "./lessees.ts";
 import type { ApiOptions } from "./options.ts";
 import { Quota } from "./quota.ts";
 
 type Limits = Pick<ApiOptions, "connectionsMax" | "connectionsPerAddressMax" | "proxies">;
+
+/** API-18: how long an address may not connect after it has sent a body in tiny pieces. */
+const BAN_MS = 60_000;
+const BANNED_MAX = 10_000;
 
 const LOOPBACK = ["127.0.0.0/8", "::1/128"];
 
@@ -24,6 +29,7 @@ function listOf(proxies: ApiOptions["proxies"]): BlockList {
 
 interface Connection {
   readonly address: string;
+  readonly isProxy: boolean;
   readonly leave: () => void;
   /** The request that is being served. */
   request: Pick<IncomingMessage, "complete"> | undefined;
@@ -42,6 +48,7 @@ export function limitConnections(
   const proxies = listOf(limits.proxies);
   /** The open connections, longest idle first. */
   const held = new Map<Duplex, Connection>();
+  const bannedUntilMs = new Map<string, number>();
   const places = new Quota(limits.connectionsMax, Infinity, isPreferred);
 
   /** A dual-stack server reports IPv4 addresses as IPv4-mapped IPv6 addresses, which `BlockList` handles. */
@@ -55,9 +62,13 @@ export function limitConnections(
     socket.destroy();
   }
 
-  function closeIdlest(): void {
+  /** Spares addresses with fewer connections than the newcomer, so that a flood displaces its own connections. */
+  function closeIdlest(newcomer: string): void {
+    const isProtected = places.protection(newcomer);
+    const own = places.heldBy(newcomer);
     for (const [socket, { address, request }] of held) {
-      if (request?.complete === true || isPreferred(address)) continue;
+      const count = places.heldBy(address);
+      if (request?.complete === true || count < own || isProtected(address, count)) continue;
       close(socket);
       return;
     }
@@ -69,11 +80,13 @@ export function limitConnections(
     const end = (): void => {
       close(socket);
     };
-    const isAllowed = isProxy(remoteAddress) || places.heldBy(address) < limits.connectionsPerAddressMax;
-    if (isAllowed && places.isFull) closeIdlest();
+    const isExempt = isProxy(remoteAddress);
+    const isBanned = performance.now() < (bannedUntilMs.get(address) ?? 0);
+    const isAllowed = isExempt || (!isBanned && places.heldBy(address) < limits.connectionsPerAddressMax);
+    if (isAllowed && places.isFull) closeIdlest(address);
     const leave = isAllowed ? places.take(address, 1, end) : undefined;
     if (leave === undefined) end();
-    else held.set(socket.once("close", end), { address, leave, request: undefined });
+    else held.set(socket.once("close", end), { address, isProxy: isExempt, leave, request: undefined });
   });
 
   server.on("request", (request, response) => {
@@ -86,7 +99,12 @@ export function limitConnections(
       if (held.delete(socket)) held.set(socket, connection);
     });
   });
-  limitPipelining(server);
+  limitParsing(server, (offender) => {
+    const connection = held.get(offender);
+    if (connection === undefined || connection.isProxy) return;
+    setNewest(bannedUntilMs, connection.address, performance.now() + BAN_MS, BANNED_MAX);
+    for (const [socket, { address }] of held) if (address === connection.address) close(socket);
+  });
 
   return (socket) => {
     const connection = held.get(socket);

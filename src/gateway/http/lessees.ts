@@ -27,5 +27,8 @@ export class Lessees {
     setNewest(this.#untilMs, address, untilMs, LEASES_MAX);
   }
 
-  readonly isPreferred: IsPreferred = (address) => performance.now() < (this.#untilMs.get(address) ?? -Infinity);
+  readonly isPreferred: IsPreferred = (address) => {
+    const untilMs = this.#untilMs.get(address);
+    return untilMs !== undefined && performance.now() < untilMs;
+  };
 }

@@ -106,11 +106,14 @@ export class UnsentResponses {
     if (length <= SMALL_BYTES) return;
     const release = this.#bytes.take(address, length, () => socket.destroy());
     if (release === undefined) throw unread();
+    whenClosed(response, socket, release);
+    this.limitTime(length, response, socket);
+  }
+
+  /** Closes the connection if the client reads the response too slowly. */
+  limitTime(length: number, response: Writable, socket: Duplex): void {
     const cancel = this.#clock.setTimer(this.#sendTimeoutMs + length / BYTES_PER_MS_MIN, () => socket.destroy());
-    whenClosed(response, socket, () => {
-      cancel();
-      release();
-    });
+    whenClosed(response, socket, cancel);
   }
 }
 
@@ -135,6 +138,6 @@ export function whenClosed(message: Readable | Writable, socket: Duplex, listene
     listener();
   };
   message.once("close", close);
-  // Each pipelined request adds listeners. API-11 bounds their number, so Node's leak warning would only be noise.
+  // Each pipelined request adds listeners. API-18 bounds their number, so Node's leak warning would only be noise.
   socket.setMaxListeners(0).once("close", close);
 }

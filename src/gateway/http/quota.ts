@@ -1,7 +1,7 @@
 import type { IsPreferred } from "./lessees.ts";
 
-/** A preferred address is safe from eviction while it holds no more than this share of the total. */
-const PROTECTED_SHARE = 1 / 8;
+/** The part of the total that preferred addresses share equally, safe from eviction. */
+const PROTECTED_SHARE = 1 / 2;
 
 interface Holding {
   readonly evict: () => void;
@@ -78,18 +78,26 @@ export class Quota {
 
   #victimFor(address: string, amount: number): Holder | undefined {
     const wanted = this.heldBy(address) + amount;
+    const isProtected = this.protection(address);
     // Equals do not evict each other, or nobody would finish.
-    let most = this.#isProtected(address, wanted) ? 0 : wanted;
+    let most = isProtected(address, wanted) ? 0 : wanted;
     let victim: Holder | undefined;
     for (const [other, holder] of this.#holders) {
-      if (holder.amount <= most || this.#isProtected(other, holder.amount)) continue;
+      if (holder.amount <= most || isProtected(other, holder.amount)) continue;
       most = holder.amount;
       victim = holder;
     }
     return victim;
   }
 
-  #isProtected(address: string, amount: number): boolean {
-    return amount <= PROTECTED_SHARE * this.#max && this.#isPreferred(address);
+  /** Returns a test for whether an address that holds this amount is safe from eviction, once `newcomer` has joined. */
+  protection(newcomer: string): (address: string, amount: number) => boolean {
+    let share: number | undefined;
+    return (address, amount) => {
+      if (!this.#isPreferred(address)) return false;
+      share ??=
+        (PROTECTED_SHARE * this.#max) / new Set([newcomer, ...this.#holders.keys()].filter(this.#isPreferred)).size;
+      return amount <= share;
+    };
   }
 }

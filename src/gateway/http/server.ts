@@ -29,7 +29,7 @@ import type { HealthProblem, NodeQueries } from "../../api/nodeQueries.ts";
 import { QUESTIONS_PATH, servedFrom } from "./questions.ts";
 import { Quota } from "./quota.ts";
 import { OCTETS, STREAM_PATH, streamQuery } from "./routes.ts";
-import { serveSubscriber } from "./stream.ts";
+import { limitInput, serveSubscriber, SUBSCRIBER_BYTES_MAX } from "./stream.ts";
 import { Turns } from "./turns.ts";
 import { createWaiters, type Caller } from "./waiters.ts";
 
@@ -40,8 +40,6 @@ const URL_PART_LENGTH_MAX = 80;
 const HEADER_BYTES_MAX = 16 * 1024;
 /** An allowance for the JSON that wraps a submission's data. */
 const JSON_OVERHEAD_BYTES = 4096;
-/** Subscribers need not send anything. */
-const SUBSCRIBER_MESSAGE_BYTES_MAX = 1024;
 const NOT_READY_RETRY_MS = 1_000;
 const MS_PER_SECOND = 1000;
 const JSON_MEDIA_TYPE = "application/json; charset=utf-8";
@@ -109,7 +107,7 @@ export async function createApi(dependencies: ApiDependencies): Promise<Api> {
     errorResponseBuilder: (_request, { ttl, max }) =>
       new ProblemError("rate-limited", "too many requests from this address", { maximum: max }, ttl),
   });
-  await app.register(fastifyWebsocket, { options: { maxPayload: SUBSCRIBER_MESSAGE_BYTES_MAX } });
+  await app.register(fastifyWebsocket, { options: { maxPayload: SUBSCRIBER_BYTES_MAX } });
   addAdmission(context);
   const waiters = createWaiters(dependencies.queries, clock, isPreferred);
   app.addHook("onClose", (_app, done) => {
@@ -141,7 +139,11 @@ function createServer({ config, clock, logger }: ApiDependencies, limits: ApiOpt
     forceCloseConnections: true,
     trustProxy: limits.proxies.length > 0 && [...limits.proxies],
     routerOptions: { maxParamLength: URL_PART_LENGTH_MAX },
-    http: { maxHeaderSize: HEADER_BYTES_MAX },
+    http: {
+      maxHeaderSize: HEADER_BYTES_MAX,
+      // Some clients offer HTTP/2 with every request, and expect an ordinary response if the server declines.
+      shouldUpgradeCallback: ({ headers }) => headers.upgrade?.toLowerCase() === "websocket",
+    },
     clientErrorHandler: (error, socket) => refuseSocket(error, socket, clock),
     frameworkErrors: (error, _request, reply) => {
       // These requests bypass every limit, so each one costs the client its connection.
@@ -302,6 +304,7 @@ function addStream(
     },
     wsHandler: (socket, request) => {
       const { from } = decode(streamQuery, request.query, "query");
+      limitInput(request.socket, clock);
       const end = (): void => {
         socket.terminate();
       };
@@ -350,7 +353,8 @@ function addPage({ app, page, network, unsent }: Context): void {
     if (page === undefined) throw new ProblemError("unknown-route", "the page has not been built: run npm run build");
     const { headers, body, isCurrent } = pageOf(page, request.headers, network?.l1Url);
     if (isCurrent) return reply.code(304).headers(headers).send();
-    unsent.add(addressGroup(request.ip), body.length, reply.raw, request.socket);
+    // All responses share one buffer, so they need no quota.
+    unsent.limitTime(body.length, reply.raw, request.socket);
     return reply.headers(headers).send(body);
   });
 }

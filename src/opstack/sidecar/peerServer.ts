@@ -4,7 +4,7 @@ import type { Socket } from "node:net";
 import rateLimit from "@fastify/rate-limit";
 import fastify, { type FastifyInstance } from "fastify";
 
-import { limitPipelining } from "../../runtime/pipelining.ts";
+import { limitParsing } from "../../runtime/httpParsing.ts";
 import type { Attestation } from "./attestation.ts";
 import { ATTEST_PATH } from "./peers.ts";
 
@@ -43,7 +43,7 @@ function limitConnections(server: Server): (socket: Socket | null) => void {
 export async function createPeerServer({ attest }: PeerServerPorts): Promise<FastifyInstance> {
   const app = fastify({ bodyLimit: REQUEST_BYTES_MAX, requestTimeout: 10_000, forceCloseConnections: true });
   const keep = limitConnections(app.server);
-  limitPipelining(app.server);
+  limitParsing(app.server);
   await app.register(rateLimit, { max: REQUESTS_MAX, timeWindow: REQUESTS_WINDOW_MS, cache: ADDRESSES_MAX });
   app.removeAllContentTypeParsers();
   app.addContentTypeParser<Buffer>("application/octet-stream", { parseAs: "buffer" }, (_request, body, done) => {

@@ -21,7 +21,7 @@ import { NamespaceId } from "../../../src/protocol/scalars.ts";
 import * as Transaction from "../../../src/protocol/Transaction.ts";
 import { systemClock, type Clock } from "../../../src/runtime/clock.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
-import { PIPELINED_MAX } from "../../../src/runtime/pipelining.ts";
+import { PIECES_MAX, PIPELINED_MAX } from "../../../src/runtime/httpParsing.ts";
 import { manualClock } from "../../support/manualClock.ts";
 import { Chain, config, makeCommittee } from "./chain.ts";
 import { memoryNode } from "./memoryNode.ts";
@@ -215,7 +215,7 @@ describe("client load limits", () => {
     await held[0]?.closed;
   });
 
-  it("API-11: closes a connection that pipelines too many requests, and serves none of them", async () => {
+  it("API-18: closes a connection that pipelines too many requests, and serves none of them", async () => {
     const { queries } = memoryNode(new Chain([makeCommittee(1)]));
     let served = 0;
     const health: typeof queries.health = () => {
@@ -233,15 +233,57 @@ describe("client load limits", () => {
     await expect.poll(() => served).toBe(PIPELINED_MAX);
   });
 
+  const CHUNKED = `HTTP/1.1\r\nhost: node\r\ncontent-type: ${OCTETS}\r\ntransfer-encoding: chunked\r\n\r\n`;
+  const SUBMIT = "POST /v1/namespaces/1/transactions";
+
+  it.each([
+    ["requests without a host", "GET /healthz HTTP/1.1\r\n\r\n".repeat(100)],
+    ["requests with an unknown expectation", "GET /healthz HTTP/1.1\r\nhost: node\r\nexpect: x\r\n\r\n".repeat(100)],
+    ["a body in tiny pieces", `${SUBMIT} ${CHUNKED}${"1\r\na\r\n".repeat(2 * PIECES_MAX)}`],
+    ["an endless body that nobody reads", `GET /healthz ${CHUNKED}1\r\na\r\n`],
+  ])("API-18: closes a connection that sends %s", async (_, text) => {
+    const { socket } = dial(await start(0, { options: { requestTimeoutMs: 600_000 } }));
+    let received = "";
+    socket.on("data", (chunk: Buffer) => (received += String(chunk))).write(text);
+    await expect.poll(() => socket.destroyed).toBe(true);
+    expect(received.split("HTTP/1.1").length - 1).toBeLessThanOrEqual(1);
+  });
+
+  it("API-18: an address that sends tiny pieces loses its other connections, and cannot open new ones", async () => {
+    const base = await start(0, { options: { proxies: [], requestTimeoutMs: 600_000 } });
+    const [other, offender] = [dial(base), dial(base)];
+    await connected([other, offender]);
+    offender.socket.write(`${SUBMIT} ${CHUNKED}${"1\r\na\r\n".repeat(2 * PIECES_MAX)}`);
+    await other.closed;
+    await expect(fetch(`${base}/healthz`)).rejects.toThrow("fetch failed");
+  });
+
+  it.each([
+    ["a chunked body", `${SUBMIT} ${CHUNKED}${"1\r\na\r\n".repeat(PIECES_MAX / 2)}0\r\n\r\n`],
+    [
+      "an offer of HTTP/2",
+      `${SUBMIT} HTTP/1.1\r\nhost: node\r\nconnection: upgrade\r\nupgrade: h2c\r\ncontent-type: ${OCTETS}\r\ncontent-length: 1\r\n\r\na`,
+    ],
+  ])("accepts a submission with %s", async (_, text) => {
+    const { socket } = dial(await start(0));
+    socket.write(text);
+    expect(String(await once(socket, "data"))).toContain("HTTP/1.1 202");
+  });
+
   it("API-16: a leased submission protects its address's connection from eviction", async () => {
     const { queries } = memoryNode(new Chain([makeCommittee(1)]));
     const submit: typeof queries.submit = () => Promise.resolve({ kind: "accepted", lease: 1n });
-    const base = await start(0, { queries: { ...queries, submit }, options: { connectionsMax: 1 } });
+    const base = await start(0, { queries: { ...queries, submit }, options: { connectionsMax: 2 } });
     const rollup = dial(base);
     const head = `POST /v1/namespaces/1/transactions HTTP/1.1\r\nhost: node\r\ncontent-type: ${OCTETS}\r\n`;
     rollup.socket.write(`${head}content-length: 1\r\n\r\n1`);
     expect(String(await once(rollup.socket, "data"))).toContain("202");
-    await dial(base).closed;
+    // Only Linux has more than one loopback address by default.
+    if (process.platform !== "linux") return;
+    const idle = dial(base, "127.0.0.2");
+    await connected([idle]);
+    dial(base, "127.0.0.3");
+    await idle.closed;
     expect(rollup.socket.destroyed).toBe(false);
   });
 

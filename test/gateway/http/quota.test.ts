@@ -5,7 +5,7 @@ import { Quota } from "../../../src/gateway/http/quota.ts";
 const MAX = 16;
 
 function setUp() {
-  const quota = new Quota(MAX, MAX / 2, (address) => address === "rollup");
+  const quota = new Quota(MAX, MAX / 2, (address) => address.startsWith("rollup"));
   const evicted: string[] = [];
   /** Takes single units until it is refused, and returns how many it got. */
   const take = (address: string, most = Infinity): number => {
@@ -24,13 +24,19 @@ it("API-17: heavier addresses give way until the shares are nearly equal", () =>
   expect(evicted).toHaveLength(5);
 });
 
-it("API-17: among equals, only a preferred address gets in, and it keeps up to an eighth", () => {
+it("API-17: among equals, only a preferred address gets in, and it keeps up to half", () => {
   const { quota, evicted, take } = setUp();
   for (let address = 0; address < MAX; address++) take(String(address), 1);
   expect([quota.exhausted("late", 1), take("late")]).toEqual([MAX, 0]);
-  expect([quota.exhausted("rollup", 1), take("rollup")]).toEqual([undefined, MAX / 8]);
+  expect([quota.exhausted("rollup", 1), take("rollup")]).toEqual([undefined, MAX / 2]);
   expect(take("late")).toBe(0);
-  expect(evicted).toEqual(["0", "1"]);
+  expect(evicted).not.toContain("rollup");
+});
+
+it("API-17: preferred addresses cannot lock out each other, or strangers", () => {
+  const { take } = setUp();
+  for (let address = 0; address < 8; address++) take(`rollup ${String(address)}`);
+  expect([take("stranger", 1), take("rollup 9", 1)]).toEqual([1, 1]);
 });
 
 it("API-17: an evicted amount is released only once", () => {

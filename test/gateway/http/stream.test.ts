@@ -1,3 +1,5 @@
+import { once } from "node:events";
+
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import WebSocket from "ws";
 import * as z from "zod";
@@ -122,11 +124,13 @@ describe("stream", () => {
     expect((await fetch(`${base.replace("ws", "http")}/v1/stream`)).status).toBe(400);
   });
 
-  it("drops a subscriber that sends an oversized message", async () => {
+  it("API-18: drops a subscriber that floods it with empty frames, but answers a ping", async () => {
     const subscriber = subscribe();
     await subscriber.opened;
-    subscriber.socket.send("x".repeat(4096));
-    expect(await subscriber.closed).toBe(1009);
+    subscriber.socket.ping();
+    await once(subscriber.socket, "pong");
+    for (let frame = 0; frame < 10_000; frame++) subscriber.socket.pong();
+    expect(await subscriber.closed).toBe(1006);
     await until(() => streams() === 0);
   });
 
