@@ -1,4 +1,4 @@
-import type { IncomingMessage, RequestListener, Server } from "node:http";
+import type { IncomingMessage, Server } from "node:http";
 import type { Duplex } from "node:stream";
 
 /** How many requests of one connection may be unanswered. Browsers and the SDK send one at a time. */
@@ -22,7 +22,7 @@ export function limitParsing(server: Server, onTinyPieces?: (socket: Duplex) => 
     unanswered.set(socket, sum);
     return sum;
   };
-  const listeners = server.listeners("request") as RequestListener[];
+  const listeners = server.listeners("request");
   server.removeAllListeners("request").on("request", (request, response) => {
     const { socket } = request;
     if (count(socket, 1) > PIPELINED_MAX) {
@@ -36,7 +36,7 @@ export function limitParsing(server: Server, onTinyPieces?: (socket: Duplex) => 
       // Node would discard the rest of the body, however long it is, and its pieces could no longer be counted.
       if (!request.complete && request.headers["transfer-encoding"] !== undefined) socket.destroy();
     });
-    for (const listener of listeners) listener(request, response);
+    for (const listener of listeners) Reflect.apply(listener, server, [request, response]);
   });
   // Node would answer these requests itself, so they would not be counted.
   Object.assign(server, { requireHostHeader: false });
@@ -60,6 +60,6 @@ function limitPieces(request: IncomingMessage, onTinyPieces?: (socket: Duplex) =
  * drops this hook, the remaining requests are still ignored, only more slowly.
  */
 function stopParsing(socket: Duplex): void {
-  const { parser } = socket as { readonly parser?: { onIncoming: unknown } | null };
-  if (parser) parser.onIncoming = (): number => UPGRADE;
+  if ("parser" in socket && socket.parser instanceof Object)
+    Object.assign(socket.parser, { onIncoming: () => UPGRADE });
 }

@@ -152,12 +152,12 @@ export const SUBSCRIBER_BYTES_MAX = 1_024;
 
 /** API-18: disconnects a subscriber that sends too much, before its frames are parsed. */
 export function limitInput(socket: Duplex, clock: Clock): void {
-  const parsers = socket.listeners("data") as ((this: Duplex, chunk: Uint8Array) => void)[];
+  const parsers = socket.listeners("data");
   let used = { second: 0, bytes: 0 };
   socket.removeAllListeners("data").on("data", (chunk: Uint8Array) => {
     const second = Math.floor(clock.monotonicMs() / 1_000);
     used = { second, bytes: (second === used.second ? used.bytes : 0) + chunk.length };
     if (used.bytes > SUBSCRIBER_BYTES_MAX) socket.destroy();
-    else for (const parse of parsers) parse.call(socket, chunk);
+    else for (const parse of parsers) Reflect.apply(parse, socket, [chunk]);
   });
 }
