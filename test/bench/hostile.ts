@@ -44,7 +44,8 @@ const ROUND_SECONDS = 4;
 const MEMBER_SECONDS = 8;
 /** An accepted transaction counts as lost if it is not final within this time. */
 const LOST_MS = 20_000;
-const RECOVERY_MS = 90_000;
+/** A dishonest member can fill the mempools, which then take minutes to drain. */
+const RECOVERY_MS = 300_000;
 const POLL_MS = 100;
 /** How long an attack runs before the measurement starts. */
 const ATTACK_LEAD_SECONDS = 1;
@@ -265,7 +266,7 @@ async function measure(network: LocalNetwork, { name, attack, target, sink }: Ru
 await onNetwork(
   {
     validators: VALIDATORS,
-    seconds: chosen.length * (3 * seconds + 3 * MEMBER_SECONDS + LOST_MS / 1_000),
+    seconds: chosen.length * (3 * seconds + 3 * MEMBER_SECONDS + LOST_MS / 1_000) + RECOVERY_MS / 1_000,
     clusterChanges: {},
     leasedNamespaces: [NamespaceId(NAMESPACE)],
   },
