@@ -1,15 +1,8 @@
-import {
-  isCallException,
-  isError,
-  Wallet,
-  type BaseWallet,
-  type ContractTransactionReceipt,
-  type ContractTransactionResponse,
-} from "ethers";
+import { isCallException, isError, Wallet, type BaseWallet } from "ethers";
 
 import { ConfigError } from "../config/configTable.ts";
 import { createL1Client, type L1Client } from "../l1/l1Client.ts";
-import { systemClock } from "../runtime/clock.ts";
+import { sleep, systemClock } from "../runtime/clock.ts";
 import { silentLogger } from "../runtime/logger.ts";
 import { readPasswordFile } from "../signer/keystore.ts";
 import { nodeFileSystem } from "../storage/nodeFileSystem.ts";
@@ -18,6 +11,7 @@ import { describeRevert, parseRevert } from "./revert.ts";
 /** How long a command keeps retrying a request while the endpoint is rate-limiting it. */
 const L1_PATIENCE_MS = 120_000;
 const L1_TIMEOUT_MS = 30_000;
+const RECEIPT_POLL_MS = 250;
 
 /** Connects a command to one endpoint. The caller closes the client. */
 export function connectTo(url: string, chainId: bigint): L1Client {
@@ -61,11 +55,21 @@ export class TransactionError extends Error {
   }
 }
 
-/** Waits until a transaction is mined. */
-export async function mined(sending: Promise<ContractTransactionResponse>): Promise<ContractTransactionReceipt> {
-  const receipt = await explained(sending.then((sent) => sent.wait()));
-  if (receipt?.status === 1) return receipt;
-  throw new TransactionError(`L1 transaction ${receipt?.hash ?? "(unknown)"} failed`);
+/**
+ * Waits until a transaction is mined. It polls, because the listeners behind ethers' own `wait()` leave a rejection unhandled
+ * if L1 goes down, which ends the process.
+ */
+export async function mined<Receipt>(
+  sending: Promise<{ readonly hash: string; wait(confirmations: number): Promise<Receipt | null> }>,
+): Promise<Receipt> {
+  const sent = await explained(sending);
+  const deadlineMs = systemClock.monotonicMs() + L1_PATIENCE_MS;
+  while (systemClock.monotonicMs() < deadlineMs) {
+    const receipt = await explained(sent.wait(0));
+    if (receipt !== null) return receipt;
+    await sleep(systemClock, RECEIPT_POLL_MS);
+  }
+  throw new TransactionError(`L1 transaction ${sent.hash} was not mined in time`);
 }
 
 /** Translates a call's errors into readable messages. */

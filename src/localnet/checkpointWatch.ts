@@ -43,20 +43,24 @@ export function watchCheckpoints(
       from: next,
       to,
     })) {
-      for (const log of page.found) await note(log);
+      const found = await Promise.all(page.found.map(read));
+      // L1 can serve a log before its receipt, or lose both in a restart. The next poll reads this page again.
+      if (!found.every((checkpoint) => checkpoint !== undefined)) return;
+      // Skip the genesis checkpoint, which is set at deployment rather than posted by a relayer.
+      for (const checkpoint of found.filter(({ height }) => height !== GENESIS_HEIGHT)) {
+        checkpoints.push(checkpoint);
+        onCheckpoint(checkpoint);
+      }
       next = page.to + 1n;
     }
   }
 
-  async function note(log: L1Log): Promise<void> {
+  async function read(log: L1Log): Promise<Checkpoint | undefined> {
     const height: unknown = abi.parseLog({ topics: [...log.topics], data: log.data })?.args.getValue("height");
     const receipt = await l1.provider.getTransactionReceipt(log.transactionHash);
-    if (typeof height !== "bigint" || receipt === null) throw new StartError("L1 returned no receipt for a checkpoint");
-    // Skip the genesis checkpoint, which is set at deployment rather than posted by a relayer.
-    if (height === GENESIS_HEIGHT) return;
-    const checkpoint = { height: Height(height), l1Number: log.blockNumber, gas: Number(receipt.gasUsed) };
-    checkpoints.push(checkpoint);
-    onCheckpoint(checkpoint);
+    if (typeof height !== "bigint") throw new StartError("L1 returned a checkpoint without a height");
+    if (receipt === null) return undefined;
+    return { height: Height(height), l1Number: log.blockNumber, gas: Number(receipt.gasUsed) };
   }
 
   return {

@@ -1,5 +1,6 @@
 import type { Wallet } from "ethers";
 
+import { mined } from "../cli/account.ts";
 import type { AddressBook } from "../l1/addressBook.ts";
 import { confirmationVerifierAt } from "../l1/contracts.ts";
 import { sleep, systemClock } from "../runtime/clock.ts";
@@ -60,8 +61,7 @@ export function createProver(
     prove: (rollup, transaction) =>
       withProof(rollup, transaction, async (proof) => {
         const call = await verify.populateTransaction(proof.block, proof.namespace, proof.transaction);
-        const receipt = await (await account.sendTransaction(call)).wait();
-        if (receipt?.status !== 1) throw new StartError(`the proof transaction ${receipt?.hash ?? ""} failed`);
+        const receipt = await mined(account.sendTransaction(call));
         return Number(receipt.gasUsed);
       }),
   };

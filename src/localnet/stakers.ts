@@ -41,8 +41,7 @@ export async function createStakers(provider: RpcProvider, book: AddressBook): P
 
   async function fundedWallet(): Promise<Wallet> {
     const wallet = new Wallet(Wallet.createRandom().privateKey, provider);
-    const transfer = await bank.sendTransaction({ to: wallet.address, value: GAS_FUNDS });
-    await transfer.wait();
+    await mined(bank.sendTransaction({ to: wallet.address, value: GAS_FUNDS }));
     return wallet;
   }
 

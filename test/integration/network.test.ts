@@ -92,7 +92,7 @@ describe("the whole system on one machine", () => {
         child.kill("SIGINT");
         await exited;
       }
-      expect(await exited).toEqual([0, null]);
+      expect(await exited, `npm start printed:\n${output.slice(-5_000)}`).toEqual([0, null]);
     },
     TIMEOUT_MS,
   );
