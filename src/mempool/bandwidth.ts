@@ -14,8 +14,8 @@ const RESERVED_SHARE = 0.5;
 export const RESERVE_MS = 10_000;
 /** Limits how long the free lane stays closed after a dishonest member has stopped filling blocks. */
 export const DEBT_MS_MAX = 10 * 60 * 1_000;
-/** How many senders are remembered, and how many leases. */
-export const REMEMBERED_MAX = 10_000;
+/** The maximum number of tracked senders, and of tracked leases. */
+const REMEMBERED_MAX = 10_000;
 
 /** A submission that is about to enter the mempool. */
 export interface Demand {

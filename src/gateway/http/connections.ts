@@ -38,7 +38,7 @@ interface Connection {
 /**
  * API-11: a client cannot lock others out by opening connections. At the limit, the oldest connection without a
  * complete request is closed, or else one of the address that has the most. Proxies are exempt from the per-address
- * limit, because they serve many clients. Returns a function that marks a connection as busy for good.
+ * limit, because they serve many clients. Returns a function that keeps a connection from counting as idle.
  */
 export function limitConnections(
   server: Server,

@@ -79,7 +79,7 @@ export class Quota {
   #victimFor(address: string, amount: number): Holder | undefined {
     const wanted = this.heldBy(address) + amount;
     const isProtected = this.protection(address);
-    // Equals do not evict each other, or nobody would finish.
+    // If addresses with equal shares evicted each other, no request would ever finish.
     let most = isProtected(address, wanted) ? 0 : wanted;
     let victim: Holder | undefined;
     for (const [other, holder] of this.#holders) {
