@@ -1,4 +1,4 @@
-import { Counter, Gauge, Histogram, Registry } from "prom-client";
+import { Counter, Gauge, Histogram, Registry } from "@prometheus-io/client";
 
 import type { EndpointHealth } from "../../src/l1/endpoints.ts";
 import { systemClock, type Clock } from "../../src/runtime/clock.ts";

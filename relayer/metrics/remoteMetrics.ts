@@ -1,4 +1,4 @@
-import { Gauge, type Registry } from "prom-client";
+import { Gauge, type Registry } from "@prometheus-io/client";
 
 import { systemClock, type Clock } from "../../src/runtime/clock.ts";
 import { createMetrics, type Metrics } from "./metrics.ts";

@@ -1,4 +1,4 @@
-import { Registry } from "prom-client";
+import { Registry } from "@prometheus-io/client";
 
 import { payloadReader } from "../chain/payloadFiles.ts";
 import { createApi } from "./http/server.ts";

@@ -1,4 +1,4 @@
-import { collectDefaultMetrics, Counter, Gauge, Registry } from "prom-client";
+import { collectDefaultMetrics, Counter, Gauge, Registry } from "@prometheus-io/client";
 
 export function createMetrics() {
   const registry = new Registry();

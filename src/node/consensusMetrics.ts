@@ -1,4 +1,4 @@
-import { Counter, Histogram, type Registry } from "prom-client";
+import { Counter, Histogram, type Registry } from "@prometheus-io/client";
 
 import type { EngineObserver } from "../engine/engine.ts";
 import type { EnterView, Output } from "../consensus/output.ts";

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 
-import { Registry } from "prom-client";
+import { Registry } from "@prometheus-io/client";
 
 import type { Hash } from "../crypto/hash.ts";
 import type { Bls } from "../crypto/bls.ts";

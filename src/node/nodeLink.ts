@@ -1,4 +1,4 @@
-import type { Registry } from "prom-client";
+import type { Registry } from "@prometheus-io/client";
 
 import type { Core, FinalBlocks } from "./core.ts";
 import { LONG_POLL_MS, type NodeLink } from "../gateway/link.ts";

@@ -1,4 +1,4 @@
-import { Gauge, type Registry } from "prom-client";
+import { Gauge, type Registry } from "@prometheus-io/client";
 
 import type { L1Follower } from "../l1/l1Follower.ts";
 import type { Health } from "../api/nodeQueries.ts";

@@ -1,5 +1,5 @@
 import type { FastifyInstance } from "fastify";
-import type { Registry } from "prom-client";
+import type { Registry } from "@prometheus-io/client";
 
 export interface StatusPorts {
   readonly registry: Registry;

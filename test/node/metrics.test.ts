@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { Registry } from "prom-client";
+import { Registry } from "@prometheus-io/client";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
 import type { Output } from "../../src/consensus/output.ts";

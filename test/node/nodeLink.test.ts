@@ -1,4 +1,4 @@
-import { Registry } from "prom-client";
+import { Registry } from "@prometheus-io/client";
 import { afterEach, expect, it } from "vitest";
 
 import { LONG_POLL_MS } from "../../src/gateway/link.ts";

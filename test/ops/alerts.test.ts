@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { Registry } from "prom-client";
+import { Registry } from "@prometheus-io/client";
 import { describe, expect, it } from "vitest";
 import { stringify } from "yaml";
 

@@ -3,7 +3,7 @@ import type { Duplex } from "node:stream";
 import fastifyRateLimit from "@fastify/rate-limit";
 import fastifyWebsocket from "@fastify/websocket";
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from "fastify";
-import { Registry } from "prom-client";
+import { Registry } from "@prometheus-io/client";
 
 import { decodeQuestion, encodeAnswer, type Question } from "../../chain/question.ts";
 import { answer } from "../../chain/serve.ts";
