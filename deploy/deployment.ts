@@ -36,7 +36,7 @@ const REMOTE_GAS = 8_000_000n;
 /** Probes for the Osaka fork by running its CLZ opcode on 0, which returns 256. */
 const OSAKA_CODE = "0x5f1e5f5260205ff3";
 
-const originSchema = z.strictObject({
+const originSchema = z.object({
   deployer: z.string(),
   firstNonce: z.int().nonnegative(),
   deployedAtBlock: z.int().nonnegative(),

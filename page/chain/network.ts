@@ -37,9 +37,11 @@ export function networkOf(text: string, choices: Choices | undefined): PublicNet
   return { ...named, epochLength, ...(l1Url !== "" && { l1Url }) };
 }
 
-function fieldsOf(text: string): Readonly<Record<string, string | number>> {
+function fieldsOf(text: string): Readonly<Record<string, string | number | undefined>> {
   try {
-    return z.record(z.string(), z.union([z.string(), z.number()])).parse(JSON.parse(text));
+    // A later release may add fields of any type.
+    const field = z.union([z.string(), z.number()]).optional().catch(undefined);
+    return z.record(z.string(), field).parse(JSON.parse(text));
   } catch {
     return {};
   }

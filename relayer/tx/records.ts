@@ -4,6 +4,11 @@ import { toHash } from "../../src/crypto/hash.ts";
 
 /** The outbox's records. These schemas validate everything that is read from disk or Redis. */
 
+/** An object that keeps unknown fields. Replicas share the store, so one must not erase what a later release wrote. */
+function keeping<Shape extends z.ZodRawShape>(shape: Shape): z.ZodObject<Shape> {
+  return z.looseObject(shape);
+}
+
 const amount = z.union([z.bigint(), z.string().regex(/^\d{1,78}$/)]).transform((value) => BigInt(value));
 const hash = z
   .string()
@@ -11,9 +16,9 @@ const hash = z
   .transform(toHash);
 const hexData = z.string().regex(/^0x([0-9a-fA-F]{2})*$/);
 
-const feesSchema = z.object({ maxFeePerGas: amount, maxPriorityFeePerGas: amount });
+const feesSchema = keeping({ maxFeePerGas: amount, maxPriorityFeePerGas: amount });
 
-export const intentSchema = z.object({
+export const intentSchema = keeping({
   id: hash,
   label: z.string().min(1).max(200),
   group: z.string().max(200),
@@ -35,7 +40,7 @@ export const verdictSchema = z.enum(["already-done", "unrecoverable", "other"]);
  * - `reverted`: it failed too often and will not be resent.
  * - `dropped`: it was superseded, rejected or done by another sender. See `verdict` and `reason`.
  */
-const intentRecordSchema = z.object({
+const intentRecordSchema = keeping({
   kind: z.literal("intent"),
   revision: z.number().int(),
   intent: intentSchema,
@@ -53,7 +58,7 @@ const intentRecordSchema = z.object({
   gasLimit: amount.nullable(),
 });
 
-const attemptSchema = z.object({
+const attemptSchema = keeping({
   hash,
   raw: hexData,
   fees: feesSchema,
@@ -62,7 +67,7 @@ const attemptSchema = z.object({
   signedAtMs: z.number(),
 });
 
-const minedSchema = z.object({
+const minedSchema = keeping({
   hash,
   blockNumber: z.number().int(),
   blockHash: hash,
@@ -74,7 +79,7 @@ const minedSchema = z.object({
 });
 
 /** A nonce, with the transactions that were signed for it. */
-const slotRecordSchema = z.object({
+const slotRecordSchema = keeping({
   kind: z.literal("slot"),
   revision: z.number().int(),
   nonce: z.number().int().nonnegative(),
@@ -82,7 +87,7 @@ const slotRecordSchema = z.object({
   status: z.enum(["pending", "mined", "safe", "finalized", "lost"]),
   mined: minedSchema.nullable(),
   /** When the nonce was first seen as used even though none of these transactions had a receipt. */
-  consumedAt: z.object({ block: z.number().int(), atMs: z.number() }).nullable(),
+  consumedAt: keeping({ block: z.number().int(), atMs: z.number() }).nullable(),
 });
 
 const recordSchema = z.discriminatedUnion("kind", [intentRecordSchema, slotRecordSchema]);

@@ -7,7 +7,10 @@ import { bitmapBytes, SEATS_MAX } from "../protocol/Committee.ts";
 import * as Wire from "./wire.ts";
 import * as Scalar from "./scalars.ts";
 
-/** JSON schemas for API data that needs no proof, such as requests, pages and status. See `wire.ts` for the rest. */
+/**
+ * JSON schemas for API data that needs no proof, such as requests, pages and status. See `wire.ts` for the rest.
+ * Requests refuse unknown fields. Responses drop them, so that a client can read those of a later release.
+ */
 
 /** The maximum number of entries per page. */
 export const PAGE_MAX = 100;
@@ -55,29 +58,29 @@ export const submission = z.codec(
  * `hash` is keccak256(0x00 ‖ envelope), which identifies the transaction within its namespace. `receipt` is present
  * once the transaction is final.
  */
-export const submitted = z.strictObject({
+export const submitted = z.object({
   namespace: Scalar.namespaceId,
   hash: Scalar.hash,
   receipt: Wire.receipt.exactOptional(),
 });
 
 export const transactionPlace = z.discriminatedUnion("kind", [
-  z.strictObject({ kind: z.literal("unknown") }),
-  z.strictObject({ kind: z.literal("pending") }),
-  z.strictObject({ kind: z.literal("finalized"), height: Scalar.height, index: z.int().min(0) }),
+  z.object({ kind: z.literal("unknown") }),
+  z.object({ kind: z.literal("pending") }),
+  z.object({ kind: z.literal("finalized"), height: Scalar.height, index: z.int().min(0) }),
 ]);
 
 /** The first and last blocks that contain transactions for a namespace. Empty if the node has none. */
-export const extent = z.strictObject({ first: Scalar.height.exactOptional(), latest: Scalar.height.exactOptional() });
+export const extent = z.object({ first: Scalar.height.exactOptional(), latest: Scalar.height.exactOptional() });
 
-export const block = z.strictObject({
+export const block = z.object({
   hash: Scalar.hash,
   header: Wire.header,
   payloadBytes: z.int().min(0).max(PAYLOAD_BYTES_LIMIT),
 });
 
 /** `next` is where the next page starts. Absent on the last page. */
-export const blockPage = z.strictObject({
+export const blockPage = z.object({
   blocks: z.array(block).max(PAGE_MAX).readonly(),
   next: Scalar.height.exactOptional(),
 });
@@ -85,40 +88,40 @@ export const blockPage = z.strictObject({
 const count = z.int().min(0);
 
 /** The number and size of a block's transactions. `namespaces` is absent if the payload was pruned. */
-export const summary = z.strictObject({
+export const summary = z.object({
   height: Scalar.height,
   hash: Scalar.hash,
   timestamp: Scalar.uint64,
   payloadBytes: z.int().min(0).max(PAYLOAD_BYTES_LIMIT),
   finalMs: count.exactOptional(),
   namespaces: z
-    .array(z.strictObject({ namespace: Scalar.namespaceId, transactions: count, bytes: count }))
+    .array(z.object({ namespace: Scalar.namespaceId, transactions: count, bytes: count }))
     .max(NAMESPACES_MAX)
     .readonly()
     .exactOptional(),
 });
 
 /** `next` is where the next page starts. Absent on the last page. */
-export const summaryPage = z.strictObject({
+export const summaryPage = z.object({
   summaries: z.array(summary).max(PAGE_MAX).readonly(),
   next: Scalar.height.exactOptional(),
 });
 
 /** See `NodeQueries.participation`. */
 const epochs = z.array(count).max(PERIODS_MAX).readonly();
-export const participation = z.strictObject({
+export const participation = z.object({
   periods: z.array(Scalar.uint64).max(PERIODS_MAX).readonly(),
   members: z
-    .array(z.strictObject({ validator: Scalar.validatorId, seated: epochs, active: epochs }))
+    .array(z.object({ validator: Scalar.validatorId, seated: epochs, active: epochs }))
     .max(SEATS_MAX)
     .readonly(),
 });
 
-export const payload = z.strictObject({
+export const payload = z.object({
   hash: Scalar.hash,
   namespaces: z
     .array(
-      z.strictObject({
+      z.object({
         namespace: Scalar.namespaceId,
         envelopes: z.array(Scalar.bytes(PAYLOAD_BYTES_LIMIT)).max(TRANSACTIONS_MAX).readonly(),
       }),
@@ -128,53 +131,58 @@ export const payload = z.strictObject({
 });
 
 /** `next` is the `after` of the next page. Absent on the last page. */
-export const handoverPage = z.strictObject({
+export const handoverPage = z.object({
   handovers: z.array(Wire.finalization).max(PAGE_MAX).readonly(),
   next: Scalar.epoch.exactOptional(),
 });
 
 const round = { epoch: Scalar.epoch, view: Scalar.view };
-/** A vote or a resume, as a validator signs it. */
+const notarize = z.object({ kind: z.literal("notarize"), ...round, block: Scalar.hash });
+const nullify = z.object({ kind: z.literal("nullify"), ...round });
+const finalize = z.object({ kind: z.literal("finalize"), ...round, block: Scalar.hash });
+const resume = z.object({
+  kind: z.literal("resume"),
+  epoch: Scalar.epoch,
+  block: Scalar.hash,
+  committee: Scalar.committeeId,
+});
+/** A vote or a resume in a request to a signer, which must not sign what it only partly understands. */
 export const message = z.discriminatedUnion("kind", [
-  z.strictObject({ kind: z.literal("notarize"), ...round, block: Scalar.hash }),
-  z.strictObject({ kind: z.literal("nullify"), ...round }),
-  z.strictObject({ kind: z.literal("finalize"), ...round, block: Scalar.hash }),
-  z.strictObject({
-    kind: z.literal("resume"),
-    epoch: Scalar.epoch,
-    block: Scalar.hash,
-    committee: Scalar.committeeId,
-  }),
+  notarize.strict(),
+  nullify.strict(),
+  finalize.strict(),
+  resume.strict(),
 ]);
+const signed = z.discriminatedUnion("kind", [notarize, nullify, finalize, resume]);
 const signers = z.discriminatedUnion("kind", [
-  z.strictObject({ kind: z.literal("key"), validator: Scalar.validatorId }),
-  z.strictObject({
+  z.object({ kind: z.literal("key"), validator: Scalar.validatorId }),
+  z.object({
     kind: z.literal("committee"),
     committee: Scalar.committeeId,
     absent: Scalar.bytes(bitmapBytes(SEATS_MAX)),
   }),
 ]);
-const statement = z.strictObject({ message, signers, signature: Scalar.fixedBytes(SIGNATURE_BYTES) });
+const statement = z.object({ message: signed, signers, signature: Scalar.fixedBytes(SIGNATURE_BYTES) });
 
-export const evidence = z.strictObject({ first: statement, second: statement });
+export const evidence = z.object({ first: statement, second: statement });
 
 /** `next` is the `from` of the next page, even if this page is empty. */
-export const evidencePage = z.strictObject({
+export const evidencePage = z.object({
   entries: z
-    .array(z.strictObject({ number: z.int().min(0), evidence }))
+    .array(z.object({ number: z.int().min(0), evidence }))
     .max(PAGE_MAX)
     .readonly(),
   next: z.int().min(0),
 });
 
-export const limits = z.strictObject({
+export const limits = z.object({
   transactionBytesMax: count,
   transactionsMax: count,
   namespacesMax: count,
   payloadBytesMax: count,
 });
 
-export const status = z.strictObject({
+export const status = z.object({
   genesisHash: Scalar.hash,
   l1ChainId: Scalar.uint64,
   stakeTable: z.string().regex(/^0x[0-9a-f]{40}$/, "expected a lower-case address"),
@@ -188,14 +196,14 @@ export const status = z.strictObject({
   oldestHeight: Scalar.height,
   l1Number: Scalar.uint64,
   peers: count,
-  mempool: z.strictObject({ transactions: count, bytes: count }),
+  mempool: z.object({ transactions: count, bytes: count }),
   notReady: z.string().max(REASON_LENGTH_MAX).exactOptional(),
   epochLength: Scalar.uint64,
   limits,
 });
 
 /** Addresses of the network's contracts. Not authenticated: compare them with what the network has published. */
-export const network = z.strictObject({
+export const network = z.object({
   chainId: z.int().positive(),
   genesisHash: Scalar.hash,
   epochLength: Scalar.uint64,
@@ -213,7 +221,7 @@ export const network = z.strictObject({
 });
 
 /** One message of the stream: a finalized block, with its own finalization if it has one. */
-export const streamed = z.strictObject({
+export const streamed = z.object({
   hash: Scalar.hash,
   header: Wire.header,
   finalization: Wire.certificate.exactOptional(),

@@ -11,7 +11,7 @@ import * as Scalar from "./scalars.ts";
 
 /**
  * JSON schemas for blocks, certificates and proofs. Decoded values are well-formed and bounded, but not verified: see
- * `src/lightclient`.
+ * `src/lightclient`. Unknown fields are dropped, so that a client can read the responses of a later release.
  */
 
 /** The maximum number of blocks in a namespace range. */
@@ -19,7 +19,7 @@ export const NAMESPACE_RANGE_MAX = 1_000;
 const TRANSACTIONS_MAX = 100_000;
 const ADDRESS_LENGTH_MAX = 512;
 
-export const header = z.strictObject({
+export const header = z.object({
   height: Scalar.height,
   epoch: Scalar.epoch,
   viewNumber: Scalar.view,
@@ -35,30 +35,30 @@ export const header = z.strictObject({
   proposer: z.int().min(0).max(0xffff),
 });
 
-const finalize = z.strictObject({
+const finalize = z.object({
   kind: z.literal("finalize"),
   epoch: Scalar.epoch,
   view: Scalar.view,
   block: Scalar.hash,
 });
 
-export const certificate = z.strictObject({
+export const certificate = z.object({
   vote: finalize,
   absent: Scalar.bytes(bitmapBytes(SEATS_MAX)),
   signature: Scalar.fixedBytes(SIGNATURE_BYTES),
 });
 
-export const finalization = z.strictObject({ header, certificate });
+export const finalization = z.object({ header, certificate });
 
 /** A resume signed by a quorum of its committee, with the header of its block. */
-export const resume = z.strictObject({
-  message: z.strictObject({ epoch: Scalar.epoch, block: Scalar.hash, committee: Scalar.committeeId }),
+export const resume = z.object({
+  message: z.object({ epoch: Scalar.epoch, block: Scalar.hash, committee: Scalar.committeeId }),
   header,
   absent: Scalar.bytes(bitmapBytes(SEATS_MAX)),
   signature: Scalar.fixedBytes(SIGNATURE_BYTES),
 });
 
-const member = z.strictObject({
+const member = z.object({
   validator: Scalar.validatorId,
   key: Scalar.fixedBytes(PUBLIC_KEY_BYTES),
   weight: Scalar.uint64,
@@ -66,7 +66,7 @@ const member = z.strictObject({
   address: z.string().max(ADDRESS_LENGTH_MAX),
 });
 
-export const committee = z.strictObject({
+export const committee = z.object({
   id: Scalar.committeeId,
   members: z.array(member).max(SEATS_MAX).readonly(),
   randomness: Scalar.hash,
@@ -76,17 +76,17 @@ export const committee = z.strictObject({
 
 export const path = z.array(Scalar.hash).max(PROOF_LENGTH_MAX).readonly();
 
-const entry = z.strictObject({ namespace: Scalar.namespaceId, txCount: Scalar.uint64, txRoot: Scalar.hash });
-const row = z.strictObject({ entry, index: Scalar.uint64, path });
+const entry = z.object({ namespace: Scalar.namespaceId, txCount: Scalar.uint64, txRoot: Scalar.hash });
+const row = z.object({ entry, index: Scalar.uint64, path });
 
-const presence = z.strictObject({
+const presence = z.object({
   kind: z.literal("present"),
   size: Scalar.uint64,
   entry,
   index: Scalar.uint64,
   path,
 });
-const absence = z.strictObject({
+const absence = z.object({
   kind: z.literal("absent"),
   size: Scalar.uint64,
   left: row.exactOptional(),
@@ -94,11 +94,11 @@ const absence = z.strictObject({
 });
 export const namespaceProof = z.discriminatedUnion("kind", [presence, absence]);
 
-const transactionProof = z.strictObject({ index: Scalar.uint64, path });
+const transactionProof = z.object({ index: Scalar.uint64, path });
 const envelope = Scalar.bytes(PAYLOAD_BYTES_LIMIT);
 
 /** A confirmation without the envelope, which the submitter already has. */
-export const receipt = z.strictObject({
+export const receipt = z.object({
   header,
   finalized: finalization,
   history: path.exactOptional(),
@@ -108,7 +108,7 @@ export const receipt = z.strictObject({
 
 export const confirmation = receipt.extend({ envelope });
 
-export const namespaceBlock = z.strictObject({
+export const namespaceBlock = z.object({
   header,
   proof: namespaceProof,
   envelopes: z.array(envelope).max(TRANSACTIONS_MAX).readonly(),
@@ -140,7 +140,7 @@ const rangeBlock = z.codec(
  * A namespace over consecutive blocks. `finalized` and `history` prove the last block as in a confirmation, and each block proves
  * its parent. `finalized` is absent iff `blocks` is empty.
  */
-export const namespaceRange = z.strictObject({
+export const namespaceRange = z.object({
   /** The height of the endpoint's latest final block. */
   newest: Scalar.height,
   blocks: z.array(rangeBlock).max(NAMESPACE_RANGE_MAX).readonly(),
@@ -148,4 +148,4 @@ export const namespaceRange = z.strictObject({
   history: path.exactOptional(),
 });
 
-export const historyProof = z.strictObject({ header, size: Scalar.height, path });
+export const historyProof = z.object({ header, size: Scalar.height, path });

@@ -13,7 +13,7 @@ const hash = z
   .regex(/^0x[0-9a-f]{64}$/, "expected 32 bytes of lower-case hexadecimal")
   .transform((text) => toHash(text));
 
-const schema = z.strictObject({
+const schema = z.object({
   chainId: z.int().positive(),
   stakeTable: address,
   lightClient: address,
@@ -33,7 +33,7 @@ const schema = z.strictObject({
 /** Addresses of a network's contracts on L1, in lower case. */
 export type AddressBook = Readonly<z.infer<typeof schema>>;
 
-const remoteSchema = z.strictObject({
+const remoteSchema = z.object({
   chainId: z.int().positive(),
   /** The contract that provides L1 block hashes. */
   l1Block: address,
@@ -55,6 +55,11 @@ export class AddressBookError extends Error {
 /** The maximum length of an address book, in characters. */
 const ADDRESS_BOOK_LENGTH_MAX = 16_384;
 
+/** Picks the address book out of parsed JSON, such as `network.json`. Like every reader here, it ignores other fields. */
+export function addressBookIn(value: unknown, origin: string): AddressBook {
+  return validate(schema, value, origin);
+}
+
 export function parseAddressBook(text: string, origin: string): AddressBook {
   return parse(schema, text, origin);
 }
@@ -67,6 +72,10 @@ function parse<T>(expected: z.ZodType<T>, text: string, origin: string): T {
   } catch {
     throw new AddressBookError(`${origin} is not JSON`);
   }
+  return validate(expected, value, origin);
+}
+
+function validate<T>(expected: z.ZodType<T>, value: unknown, origin: string): T {
   const result = expected.safeParse(value);
   if (result.success) return result.data;
   const problems = result.error.issues.map((issue) => `${issue.path.join(".") || "(top)"}: ${issue.message}`);

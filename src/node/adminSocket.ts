@@ -20,18 +20,18 @@ const MEMBERS_PATH = "/members";
 const ANSWER_BYTES_MAX = 256 * 1024;
 
 const requestBody = z.strictObject({ epoch: Scalar.epoch, block: Scalar.hash, committee: Scalar.committeeId });
-const answerBody = z.strictObject({ refusal: z.record(z.string(), z.json()).nullable() });
-const healthBody = z.strictObject({
+const answerBody = z.object({ refusal: z.record(z.string(), z.json()).nullable() });
+const healthBody = z.object({
   height: Scalar.height,
   duty: z.enum(DUTIES),
   validator: Scalar.validatorId.exactOptional(),
   isVoting: z.boolean(),
   problems: z
-    .array(z.strictObject({ code: z.string(), message: z.string(), remedy: z.string(), isLasting: z.boolean() }))
+    .array(z.object({ code: z.string(), message: z.string(), remedy: z.string(), isLasting: z.boolean() }))
     .readonly(),
 });
 
-const membersBody = z.array(z.strictObject({ address: z.string().nullable(), connected: z.boolean() }));
+const membersBody = z.array(z.object({ address: z.string().nullable(), connected: z.boolean() }));
 
 /** The addresses of the other members, from L1. */
 export type Members = z.output<typeof membersBody>;

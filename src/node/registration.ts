@@ -14,7 +14,7 @@ const hex = (bytes: number): z.ZodType<Hex> =>
     message: `expected ${String(bytes)} bytes of lower-case hexadecimal`,
   });
 const word = hex(32);
-const schema = z.strictObject({
+const schema = z.object({
   format: z.literal(FORMAT),
   l1ChainId: z.int().positive(),
   stakeTable: hex(20),

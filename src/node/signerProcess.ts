@@ -81,7 +81,7 @@ export async function runSigner(config: SignerConfig, logger: Logger, signal: Ab
 
 /** The file in the key directory with the resume that the operator has allowed. */
 const ALLOWED_RESUME = "allowed-resume.json";
-const allowed = z.strictObject({ epoch: Scalar.epoch, block: Scalar.hash, committee: Scalar.committeeId });
+const allowed = z.object({ epoch: Scalar.epoch, block: Scalar.hash, committee: Scalar.committeeId });
 
 /** SIGN-11: authorizes the signer to sign a resume, replacing any earlier authorization. Nodes cannot do this. */
 export function allowResume(keyDirectory: string, request: z.input<typeof allowed>): void {

@@ -3,14 +3,14 @@ import { readFileSync } from "node:fs";
 import * as z from "zod";
 
 import { createNativeBls } from "../crypto/blsNative.ts";
-import { parseAddressBook, type AddressBook } from "../l1/addressBook.ts";
+import { addressBookIn, type AddressBook } from "../l1/addressBook.ts";
 import type { Client } from "./client.ts";
 import { clientFromNetwork, type NetworkClientOptions } from "./network.ts";
 
 /** These need Node, so they are not in the SDK's index, which also works in browsers. */
 export { createNativeBls };
 
-const schema = z.looseObject({
+const schema = z.object({
   l1Url: z.url(),
   nodeUrls: z.array(z.url()).min(1).readonly(),
   relayerUrl: z.url().optional(),
@@ -29,7 +29,7 @@ export class NetworkFileError extends Error {
   override readonly name = "NetworkFileError";
 }
 
-/** Throws `NetworkFileError` if the file cannot be read or is not valid. */
+/** Throws `NetworkFileError` if the file cannot be read or is not valid. Unknown fields are ignored. */
 export function readNetworkFile(path: string): NetworkFile {
   let value: unknown;
   try {
@@ -42,8 +42,8 @@ export function readNetworkFile(path: string): NetworkFile {
     const problems = parsed.error.issues.map(({ path: field, message }) => `${field.join(".")}: ${message}`);
     throw new NetworkFileError(`${path} does not describe a network: ${problems.join("; ")}`);
   }
-  const { l1Url, nodeUrls, relayerUrl, epochLength, ...rest } = parsed.data;
-  return { l1Url, nodeUrls, relayerUrl, epochLength, ...parseAddressBook(JSON.stringify(rest), path) };
+  const { l1Url, nodeUrls, relayerUrl, epochLength } = parsed.data;
+  return { l1Url, nodeUrls, relayerUrl, epochLength, ...addressBookIn(value, path) };
 }
 
 /**

@@ -25,13 +25,13 @@ const FORMAT = "crema-validator-keys";
 export const TRANSFER_BYTES_MAX = 256 * 1024;
 
 const keystore = z.looseObject({ crypto: z.unknown() });
-const schema = z.strictObject({
+const schema = z.object({
   format: z.literal(FORMAT),
   version: z.literal("1"),
   transport: keystore,
   nextTransport: keystore.nullable(),
   voting: z
-    .array(z.strictObject({ number: z.int().positive(), key: keystore, record: z.unknown() }))
+    .array(z.object({ number: z.int().positive(), key: keystore, record: z.unknown() }))
     .min(1)
     .max(VOTING_KEYS_MAX),
 });

@@ -18,7 +18,7 @@ const FORMAT = "crema-slashing-protection";
 const FORMAT_VERSION = "1";
 export const INTERCHANGE_BYTES_MAX = 4 * 1024;
 
-const schema = z.strictObject({
+const schema = z.object({
   format: z.literal(FORMAT),
   version: z.literal(FORMAT_VERSION),
   genesisHash: z

@@ -30,30 +30,30 @@ const request = z.discriminatedUnion("type", [
   z.strictObject({ type: z.literal("confirm-epoch"), number, key, epoch: Scalar.epoch }),
 ]);
 
-const keyState = z.strictObject({
+const keyState = z.object({
   publicKey: Scalar.fixedBytes(PUBLIC_KEY_BYTES),
   /** Null while the record is lost. */
   record: z
-    .strictObject({
+    .object({
       disabled: z.enum(["exported", "foreign-signature"]).nullable(),
       awaitsPeers: z.boolean(),
       epochFloor: Scalar.epoch,
-      resumed: z.strictObject({ epoch: Scalar.epoch, block: Scalar.hash, committee: Scalar.committeeId }).nullable(),
+      resumed: z.object({ epoch: Scalar.epoch, block: Scalar.hash, committee: Scalar.committeeId }).nullable(),
     })
     .nullable(),
 });
 
 const response = z.discriminatedUnion("type", [
   /** The response to `alive`. It is also sent whenever the status changes. */
-  z.strictObject({
+  z.object({
     type: z.literal("status"),
     genesis: Scalar.hash,
     /** Whether the receiver is the active node. */
     isActive: z.boolean(),
     keys: z.array(keyState).max(VOTING_KEYS_MAX),
   }),
-  z.strictObject({ type: z.literal("signed"), number, signature: Scalar.fixedBytes(SIGNATURE_BYTES) }),
-  z.strictObject({
+  z.object({ type: z.literal("signed"), number, signature: Scalar.fixedBytes(SIGNATURE_BYTES) }),
+  z.object({
     type: z.literal("refused"),
     number,
     code: z.enum(NO_SIGNATURE_CODES),
@@ -61,7 +61,7 @@ const response = z.discriminatedUnion("type", [
     detail: z.string().max(DETAIL_MAX),
   }),
   /** The response to `observe` and `confirm-epoch`. */
-  z.strictObject({ type: z.literal("noted"), number, isKnown: z.boolean() }),
+  z.object({ type: z.literal("noted"), number, isKnown: z.boolean() }),
 ]);
 
 export type Request = z.output<typeof request>;

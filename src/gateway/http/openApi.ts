@@ -80,6 +80,11 @@ function parameters(schema: z.ZodType, place: "path" | "query"): Json[] {
 
 /** The input side of a codec is its JSON form, for both requests and responses. */
 function jsonSchema(schema: z.core.$ZodType): Json {
-  const described = z.toJSONSchema(schema, { io: "input", unrepresentable: "any" });
+  const described = z.toJSONSchema(schema, { io: "input", unrepresentable: "any", override: closeObject });
   return Object.fromEntries(Object.entries(described).filter(([name]) => name !== "$schema"));
+}
+
+/** The document describes what this release sends. Encoding drops every field that a schema does not name. */
+function closeObject({ jsonSchema: described }: { readonly jsonSchema: z.core.JSONSchema.BaseSchema }): void {
+  if (described.type === "object") described.additionalProperties ??= false;
 }

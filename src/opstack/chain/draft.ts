@@ -25,7 +25,7 @@ export class DraftError extends Error {
 }
 
 const bytes = (length: number) => z.string().regex(new RegExp(`^0x[0-9a-f]{${String(2 * length)}}$`));
-const schema = z.strictObject({
+const schema = z.object({
   genesis: z.string().refine(isHash).transform(toHash),
   chainId: z
     .string()

@@ -15,6 +15,7 @@ const hash = z
   .regex(/^0x[0-9a-f]{64}$/)
   .transform(toHash);
 
+/** Unknown fields are refused: settings are signed rules, and sidecars that skipped a rule would follow different chains. */
 const schema = z
   .strictObject({
     /** Must be higher than in all earlier settings. */
