@@ -6,7 +6,6 @@ export type Bloom = Uint8Array;
 
 const BITS = 2_048;
 const BITS_PER_VALUE = 3;
-const SPARSE_BITS_MAX = BITS / 20;
 
 /** Whether the block may contain an event with this address or topic. There are no false negatives. */
 export function mayHold(bloom: Bloom, value: string): boolean {
@@ -16,11 +15,4 @@ export function mayHold(bloom: Bloom, value: string): boolean {
     if (((bloom[bloom.length - 1 - (bit >> 3)] ?? 0) & (1 << (bit & 7))) === 0) return false;
   }
   return true;
-}
-
-/** Whether the filter is sparse enough to trust a match. With 1 bit in 20 set, false positives are one in a million. */
-export function isSparse(bloom: Bloom): boolean {
-  let bits = 0;
-  for (let byte of bloom) for (; byte !== 0; byte &= byte - 1) bits += 1;
-  return bits <= SPARSE_BITS_MAX;
 }

@@ -1,9 +1,9 @@
 import type { Hash } from "../crypto/hash.ts";
-import { isSparse, mayHold } from "./bloom.ts";
+import { mayHold } from "./bloom.ts";
 import type { Endpoints } from "./endpoints.ts";
 import { parseLog, type L1Block, type L1Log } from "./l1Data.ts";
 import { isL1Unavailable, L1DataError, L1UnavailableError } from "./l1Errors.ts";
-import { inRanges, type Page, type RangeSize } from "./ranges.ts";
+import { inRanges, mapInBatches, type Page, type RangeSize } from "./ranges.ts";
 import { faultOf, mayBeRange } from "./rpcErrors.ts";
 
 /** Selects events of one contract. */
@@ -19,7 +19,7 @@ export interface LogQuery {
   readonly from: bigint;
   readonly to: bigint;
   readonly isBackward?: boolean;
-  /** ETH-18: known blocks in the range. A response that contradicts them is rejected. */
+  /** ETH-18: known blocks in the range. A response with events of another block at their height is rejected. */
   readonly blocks?: ReadonlyMap<bigint, L1Block>;
 }
 
@@ -28,7 +28,7 @@ const CUT_OFF_AT = 1_000;
 
 /**
  * Reads events in chain order, page by page. ETH-18: a lagging node silently omits events. The bloom filters in the
- * headers of known blocks show which blocks may contain events.
+ * headers of known blocks show which blocks may contain events, but never that they do: anyone can make a filter match.
  */
 export async function* readLogs(
   endpoints: Endpoints,
@@ -40,12 +40,12 @@ export async function* readLogs(
     events.some((wanted) => wanted.address === address && wanted.topics.includes(topic));
 
   let mayBeTruncated = false;
-  function ask(place: object, check: (logs: readonly L1Log[]) => void): Promise<readonly L1Log[]> {
+  function ask(place: object): Promise<readonly L1Log[]> {
     return endpoints.read("eth_getLogs", [{ ...filter, ...place }], (result) => {
       if (!Array.isArray(result)) throw new L1DataError("eth_getLogs did not return a list");
       mayBeTruncated = result.length > 0 && result.length % CUT_OFF_AT === 0;
       const logs = result.map(parseLog).filter(isAskedFor).sort(inChainOrder);
-      check(logs);
+      checkBlocks(logs, blocks);
       return logs;
     });
   }
@@ -53,20 +53,14 @@ export async function* readLogs(
   async function read(first: bigint, last: bigint): Promise<readonly L1Log[]> {
     const known = [...blocks.values()].filter(({ number }) => number >= first && number <= last);
     const place = { fromBlock: `0x${first.toString(16)}`, toBlock: `0x${last.toString(16)}` };
-    const logs = await ask(place, (given) => {
-      checkBlocks(given, blocks);
-      const lacking = lackingIn(known, events, given).find(({ bloom }) => isSparse(bloom));
-      if (lacking !== undefined) throw new L1DataError(`events of L1 block ${String(lacking.number)} are missing`);
-    });
+    const logs = await ask(place);
     if (mayBeTruncated && first < last) {
       const reason = "the number of events suggests a truncated response";
       throw new L1UnavailableError("eth_getLogs", [{ endpoint: "any", reason, fault: "range" }]);
     }
     const doubtful = lackingIn(known, events, logs);
     // Request these blocks by hash, so that a node that lacks one returns an error.
-    const more = await Promise.all(
-      doubtful.map(({ hash }) => ask({ blockHash: hash }, (given) => checkBlocks(given, blocks))),
-    );
+    const more = await mapInBatches(doubtful, ({ hash }) => ask({ blockHash: hash }));
     return more.every(({ length }) => length === 0) ? logs : [...logs, ...more.flat()].sort(inChainOrder);
   }
 

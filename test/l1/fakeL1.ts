@@ -24,6 +24,14 @@ interface Log {
   readonly data: string;
 }
 
+export interface LogFilter {
+  readonly fromBlock?: string;
+  readonly toBlock?: string;
+  readonly blockHash?: string;
+  readonly address: readonly string[];
+  readonly topics: readonly (readonly string[])[];
+}
+
 /** A response that overrides the correct one. */
 export interface Reply {
   readonly status?: number;
@@ -82,7 +90,11 @@ export class FakeL1 {
     const address = { StakeTable: book.stakeTable, Leases: book.leases, L1LightClient: book.lightClient }[
       contract as "StakeTable"
     ];
-    const log = { address, topics: topics.map(String), data };
+    this.log({ address, topics: topics.map(String), data });
+  }
+
+  /** Adds any log to the newest block. */
+  log(log: Log): void {
     this.#logs.set(this.head, [...(this.#logs.get(this.head) ?? []), log]);
   }
 
@@ -137,7 +149,7 @@ export class FakeL1 {
       case "eth_getBlockByHash":
         return this.#blockOf(String(first));
       case "eth_getLogs":
-        return this.logs(first as { fromBlock: string; toBlock: string; address: string[]; topics: string[][] });
+        return this.logs(first as LogFilter);
       case "eth_call":
         return this.#call(first as { to: string; data: string }, String(second));
       default:
@@ -145,18 +157,12 @@ export class FakeL1 {
     }
   }
 
-  logs({
-    fromBlock,
-    toBlock,
-    address,
-    topics,
-  }: {
-    fromBlock: string;
-    toBlock: string;
-    address: string[];
-    topics: string[][];
-  }): object[] {
-    const found = [...this.#logs].filter(([number]) => number >= BigInt(fromBlock) && number <= BigInt(toBlock));
+  logs({ fromBlock = "0x0", toBlock = "0x0", blockHash, address, topics }: LogFilter): object[] {
+    const found = [...this.#logs].filter(([number]) =>
+      blockHash === undefined
+        ? number >= BigInt(fromBlock) && number <= BigInt(toBlock)
+        : this.hashAt(number) === blockHash,
+    );
     return found.flatMap(([number, logs]) =>
       logs.flatMap((log, index) => {
         if (!address.includes(log.address) || topics[0]?.includes(log.topics[0] ?? "") !== true) return [];

@@ -5,8 +5,9 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
 import { toHash } from "../../src/crypto/hash.ts";
+import { contractInterface } from "../../src/l1/contracts.ts";
 import { FinalizedState, HASHES_MAX, LINKED_BLOCKS } from "../../src/l1/finalizedState.ts";
-import { isL1Unavailable, L1DataError } from "../../src/l1/l1Errors.ts";
+import { L1DataError } from "../../src/l1/l1Errors.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
 import { book, connectTo, FakeL1, rangeLimit, TRUST_PERIOD, type FakeEndpoint } from "./fakeL1.ts";
 
@@ -53,7 +54,6 @@ describe("ETH-18: logs that a lagging node leaves out", () => {
     l1.rotate(2, 1, 2, 3);
     let empty = 1;
     endpoint.behave = (method) => (method === "eth_getLogs" && empty-- > 0 ? { result: [] } : undefined);
-    expect(isL1Unavailable(await rejection(state.advance()))).toBe(true);
     expect(await state.advance()).toBe(true);
     expect(state.stake.committees).toHaveLength(2);
   });
@@ -62,10 +62,32 @@ describe("ETH-18: logs that a lagging node leaves out", () => {
     const other = await l1.endpoint();
     const state = stateOver([endpoint, other]);
     begin();
-    endpoint.behave = (method) => (method === "eth_getLogs" ? { result: [] } : undefined);
+    endpoint.behave = (method, [filter]) => {
+      if (method !== "eth_getLogs") return undefined;
+      return "blockHash" in (filter as object) ? { error: { code: -32000, message: "unknown block" } } : { result: [] };
+    };
     expect(await state.advance()).toBe(true);
     expect(state.stake.committees).toHaveLength(1);
   });
+
+  it.each([
+    ["StakeTable", book.stakeTable, "ValidatorRegistered"],
+    ["Leases", book.leases, "Leased"],
+    ["L1LightClient", book.lightClient, "CheckpointAdvanced"],
+  ] as const)(
+    "a bloom filter that a stranger made match %s does not stop the node",
+    async (contract, address, event) => {
+      begin();
+      const state = stateOver();
+      await state.advance();
+      l1.mine();
+      l1.log({ address, topics: [hashOf("77")], data: "0x" });
+      l1.log({ address: book.token, topics: [contractInterface(contract).getEvent(event)!.topicHash], data: "0x" });
+      l1.rotate(2, 1, 2, 3);
+      expect(await state.advance()).toBe(true);
+      expect([state.block?.number, state.stake.committees.length]).toEqual([l1.head, 2]);
+    },
+  );
 
   it("in a long range, the contract's committee count reveals the gap", async () => {
     begin();
