@@ -1,7 +1,4 @@
-import { mkdir } from "node:fs/promises";
-
-import { ClassicLevel } from "classic-level";
-
+import { openLevelDb } from "../../src/storage/levelDb.ts";
 import type { OutboxStore } from "./outbox.ts";
 
 /** Another process uses the same key. */
@@ -19,36 +16,17 @@ export interface LevelStore extends OutboxStore {
  * on a machine uses a key.
  */
 export async function openLevelStore(folder: string): Promise<LevelStore> {
-  await mkdir(folder, { recursive: true, mode: 0o700 });
-  const db = new ClassicLevel<string, string>(folder, { keyEncoding: "utf8", valueEncoding: "utf8" });
-  try {
-    await db.open();
-  } catch (error) {
-    throw isLocked(error) ? new KeyInUseError(`another process is using the key of outbox ${folder}`) : error;
-  }
-  // After a failed write (a full disk, say), LevelDB accepts more writes but loses them on restart, unless it is
-  // reopened first.
-  let hasFailed = false;
-  const reopen = async (): Promise<void> => {
-    if (hasFailed) await db.open();
-    hasFailed = false;
-  };
-  return {
-    load: async () => {
-      await reopen();
-      return new Map(await db.iterator().all());
+  const db = await openLevelDb<string, string>(folder, { keyEncoding: "utf8", valueEncoding: "utf8" }).catch(
+    (error: unknown) => {
+      throw isLocked(error) ? new KeyInUseError(`another process is using the key of outbox ${folder}`) : error;
     },
-    commit: async (puts, deletes) => {
-      await reopen();
+  );
+  return {
+    load: async () => new Map(await (await db.reader()).iterator().all()),
+    commit: (puts, deletes) => {
       const removals = deletes.map((key) => ({ type: "del" as const, key }));
       const writes = [...puts].map(([key, value]) => ({ type: "put" as const, key, value }));
-      try {
-        await db.batch([...removals, ...writes], { sync: true });
-      } catch (error) {
-        hasFailed = true;
-        await db.close();
-        throw error;
-      }
+      return db.write([...removals, ...writes], { sync: true });
     },
     close: () => db.close(),
   };

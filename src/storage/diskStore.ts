@@ -1,9 +1,8 @@
-import { mkdir, readdir } from "node:fs/promises";
+import { readdir } from "node:fs/promises";
 import { crc32 } from "node:zlib";
 
-import { ClassicLevel } from "classic-level";
-
 import { codeOf, messageOf } from "../runtime/errors.ts";
+import { openLevelDb } from "./levelDb.ts";
 import {
   assertBatch,
   StoreCorruptError,
@@ -69,43 +68,34 @@ function unseal(path: string, key: Uint8Array, sealed: Uint8Array): Uint8Array {
  * `StoreUnavailableError`.
  */
 export async function openDiskStore(path: string): Promise<Store> {
-  const database = new ClassicLevel<Uint8Array, Uint8Array>(path, {
+  const database = await openLevelDb<Uint8Array, Uint8Array>(path, {
     keyEncoding: "view",
     valueEncoding: "view",
     cacheSize: CACHE_BYTES,
     writeBufferSize: WRITE_BUFFER_BYTES,
-  });
-  try {
-    await mkdir(path, { recursive: true, mode: 0o700 });
-    await database.open();
-  } catch (error) {
+  }).catch(async (error: unknown) => {
     const typed = typedError(path, error);
     // A file that is missing from a non-empty directory indicates corruption.
     const isMissing = typed instanceof StoreUnavailableError && typed.message.includes("No such file");
     throw isMissing && (await hasFiles(path)) ? new StoreCorruptError(path, undefined, typed.message) : typed;
-  }
+  });
 
   async function* range(bounds: Range): AsyncGenerator<Entry> {
     const { start, end, reverse = false, limit = -1 } = bounds;
-    const iterator = database.iterator({ gte: start, lt: end, reverse, limit });
     try {
-      for (;;) {
-        const next = await iterator.next();
-        if (next === undefined) return;
-        const [key, sealed] = next;
+      const reader = await database.reader();
+      for await (const [key, sealed] of reader.iterator({ gte: start, lt: end, reverse, limit })) {
         yield { key: plain(key), value: unseal(path, key, sealed) };
       }
     } catch (error) {
       throw typedError(path, error);
-    } finally {
-      await iterator.close();
     }
   }
 
   return {
     get: async (key) => {
       try {
-        const sealed = await database.get(key);
+        const sealed = await (await database.reader()).get(key);
         return sealed === undefined ? undefined : unseal(path, key, sealed);
       } catch (error) {
         throw typedError(path, error);
@@ -119,7 +109,7 @@ export async function openDiskStore(path: string): Promise<Store> {
           : { type: "del" as const, key: operation.key },
       );
       try {
-        await database.batch(rows, { sync });
+        await database.write(rows, { sync });
       } catch (error) {
         throw typedError(path, error);
       }

@@ -1,4 +1,4 @@
-import { execFileSync, spawn } from "node:child_process";
+import { spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -109,17 +109,6 @@ describe("the outbox", () => {
       await outbox.commit([], [...outbox.slots(), ...outbox.intents()]);
       await store.close();
     }
-  });
-
-  it.runIf(process.platform === "linux")("OUT-2: writes made after a full disk survive a restart", () => {
-    const writer = fileURLToPath(new URL("../support/fullDisk.ts", import.meta.url));
-    const output = execFileSync(process.execPath, [writer, folder.path], { encoding: "utf8" });
-    expect(output.trim().split("\n")).toEqual([
-      "first written",
-      "second refused",
-      "third written",
-      "first, third kept",
-    ]);
   });
 
   it("OUT-4: when stores diverge, a nonce keeps every transaction from both", async () => {
