@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { parse as parseYaml, type ParseOptions, type SchemaOptions } from "yaml";
 
 import { assert } from "../runtime/assert.ts";
+import { ConfigError } from "../runtime/configError.ts";
 import { messageOf } from "../runtime/errors.ts";
 
 /** A setting of a program. */
@@ -41,16 +42,7 @@ export class FieldError extends Error {
 /** The exit code for an invalid configuration. A service manager must not restart the program after this code. */
 export const EXIT_CONFIG = 2;
 
-/** The configuration is invalid. Each problem is a sentence that names the setting and where it was set. */
-export class ConfigError extends Error {
-  override readonly name = "ConfigError";
-  readonly problems: readonly string[];
-
-  constructor(problems: readonly string[]) {
-    super(`the configuration cannot be used:\n${problems.map((problem) => `  - ${problem}`).join("\n")}`);
-    this.problems = problems;
-  }
-}
+export { ConfigError };
 
 export interface Sources {
   /** Command-line flags, keyed by setting name. */
