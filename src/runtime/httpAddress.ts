@@ -18,6 +18,19 @@ export function requestTo(address: string): RequestTarget {
   return { url: url.href, headers: { authorization: `Basic ${btoa(String.fromCharCode(...pair))}` } };
 }
 
+/**
+ * Joins a URL that a user gave and a route, which may have a query. The base's path is kept as a prefix, and so are its
+ * query and its credentials. Pass the result to `requestTo` before fetching it.
+ */
+export function urlBelow(base: string, path: string): string {
+  const url = new URL(base);
+  const [route = "", ...query] = path.split("?");
+  url.pathname = `${url.pathname.replace(/\/+$/, "")}/${route.replace(/^\/+/, "")}`;
+  url.search = [url.search.slice(1), query.join("?")].filter((part) => part !== "").join("&");
+  url.hash = "";
+  return url.href;
+}
+
 /** Returns the URL without credentials, path and query, for use in logs, errors and metrics. */
 export function displayUrl(address: string): string {
   return URL.canParse(address) ? new URL(address).origin : "(unreadable address)";

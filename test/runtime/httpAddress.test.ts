@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 
-import { displayUrl, requestTo, withoutSecrets } from "../../src/runtime/httpAddress.ts";
+import { displayUrl, requestTo, urlBelow, withoutSecrets } from "../../src/runtime/httpAddress.ts";
 
 describe("ETH-17: secrets in addresses", () => {
   it("moves the decoded username and password into a header", () => {
@@ -27,5 +27,26 @@ describe("ETH-17: secrets in addresses", () => {
     ["not an address c0ffee", "cannot parse not an address c0ffee"],
   ])("%s: redacts secrets that an endpoint echoes", (address, text) => {
     expect(withoutSecrets(text, address)).not.toMatch(/p@ss|p%40ss|c0ffee/);
+  });
+});
+
+describe("a route below a user's URL", () => {
+  it.each([
+    ["http://a.example", "/v1/status", "http://a.example/v1/status"],
+    ["http://a.example:81/", "v1/status", "http://a.example:81/v1/status"],
+    ["https://a.example/crema", "/v1/status", "https://a.example/crema/v1/status"],
+    ["https://a.example/x/crema//", "/v1/status", "https://a.example/x/crema/v1/status"],
+    ["https://a.example/crema/?key=a%20b#top", "/v1/status", "https://a.example/crema/v1/status?key=a%20b"],
+    ["wss://a.example/crema?key=1", "/v1/stream?from=2&to=3", "wss://a.example/crema/v1/stream?key=1&from=2&to=3"],
+    ["http://[::1]:81/a%2Fb", "/v1/blocks?from=2", "http://[::1]:81/a%2Fb/v1/blocks?from=2"],
+  ])("%s and %s", (base, path, expected) => {
+    expect(urlBelow(base, path)).toBe(expected);
+  });
+
+  it("keeps the credentials for the request's header", () => {
+    expect(requestTo(urlBelow("https://user:p%40ss@a.example/crema", "/status"))).toEqual({
+      url: "https://a.example/crema/status",
+      headers: { authorization: `Basic ${btoa("user:p@ss")}` },
+    });
   });
 });
