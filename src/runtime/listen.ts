@@ -1,0 +1,66 @@
+import { sleep, systemClock, type Clock } from "./clock.ts";
+import { ConfigError } from "./configError.ts";
+import { codeOf, messageOf } from "./errors.ts";
+
+/** A predecessor that is still exiting may hold the port for a moment. */
+export const LISTEN_RETRIES_MAX = 6;
+const RETRY_MS = 500;
+
+/** A Fastify instance, or a wrapper around any other server. It fails with the system's error code. */
+export interface Listener<T> {
+  listen(at: { host: string; port: number }): Promise<T>;
+}
+
+export interface ListenAddress {
+  /** The server's name in errors, such as "the API". */
+  readonly what: string;
+  readonly host: string;
+  readonly port: number;
+  /** The settings that the host and the port come from, such as "apiHost, apiPort". */
+  readonly settings: string;
+}
+
+/** Only the operator can cure these. */
+const LASTING: Readonly<Record<string, string>> = {
+  EADDRINUSE: "the port is in use",
+  EACCES: "this user may not open the port",
+  EPERM: "this user may not open the port",
+  EINVAL: "this is not an address to listen at",
+  EAFNOSUPPORT: "this machine does not support the address family",
+};
+
+/** At boot, these pass once the network is up. */
+const PASSING: Readonly<Record<string, string>> = {
+  EADDRNOTAVAIL: "no interface of this machine has that address at the moment",
+  ENOTFOUND: "the name does not resolve at the moment",
+  EAI_AGAIN: "the name does not resolve at the moment",
+};
+
+/**
+ * Starts a server, and returns what its `listen` returns. Throws `ConfigError` if the port stays taken or is
+ * forbidden, and a plain error if a restart may help. Both name the settings.
+ */
+export async function listen<T>(
+  app: Listener<T>,
+  address: ListenAddress,
+  clock: Pick<Clock, "setTimer"> = systemClock,
+): Promise<T> {
+  for (let retries = 0; ; retries++) {
+    try {
+      return await app.listen({ host: address.host, port: address.port });
+    } catch (error) {
+      if (codeOf(error) !== "EADDRINUSE" || retries === LISTEN_RETRIES_MAX) throw explain(error, address);
+    }
+    await sleep(clock, RETRY_MS);
+  }
+}
+
+function explain(error: unknown, { what, host, port, settings }: ListenAddress): unknown {
+  const code = codeOf(error);
+  // An error without a code comes from the server's own startup, not from the address.
+  if (code === undefined) return error;
+  const failure = `${what} cannot listen at ${host}:${String(port)} (${settings})`;
+  const lasting = LASTING[code];
+  if (lasting !== undefined) return new ConfigError([`${failure}: ${lasting} (${code})`]);
+  return new Error(`${failure}: ${PASSING[code] ?? messageOf(error)} (${code})`, { cause: error });
+}
