@@ -1,13 +1,12 @@
 import { createCipheriv, createDecipheriv, createHash, pbkdf2, scrypt, timingSafeEqual } from "node:crypto";
-import { stat } from "node:fs/promises";
 import { basename, dirname } from "node:path";
 import { promisify } from "node:util";
 
 import { z } from "zod";
 
-import { codeOf } from "../runtime/errors.ts";
 import type { Random } from "../runtime/random.ts";
-import { FileSystemError, type FileSystem } from "../storage/fileSystem.ts";
+import { readSecretFile, SecretFileError } from "../runtime/secretFile.ts";
+import type { FileSystem } from "../storage/fileSystem.ts";
 
 /** Secret keys in files that are encrypted with a password, as in EIP-2335 version 4. */
 
@@ -28,11 +27,10 @@ export const SCRYPT_PARALLEL_MAX = 16;
 export const PBKDF2_ROUNDS_MAX = 10_000_000;
 export const KEYSTORE_BYTES_MAX = 16 * 1024;
 export const PASSWORD_BYTES_MAX = 1024;
-/** The permissions of the file's group and of other users. */
-const FOREIGN_MODE_BITS = 0o077;
 
 /** `permissions` means that other users can read the file, and `unsupported` that it needs too much memory or time. */
-export type KeystoreFault = "missing" | "exists" | "permissions" | "malformed" | "unsupported" | "password";
+export type KeystoreFault =
+  "missing" | "exists" | "permissions" | "unreadable" | "malformed" | "unsupported" | "password";
 
 export class KeystoreError extends Error {
   override readonly name = "KeystoreError";
@@ -214,40 +212,25 @@ export async function readKeyFile(fileSystem: FileSystem, path: string, password
 }
 
 /** Reads a key file without decrypting it. Throws `KeystoreError`. */
-export function readKeyText(fileSystem: FileSystem, path: string): Promise<string> {
-  return readSecretText(fileSystem, path, KEYSTORE_BYTES_MAX);
+export function readKeyText(_fileSystem: FileSystem, path: string): Promise<string> {
+  return Promise.resolve().then(() => readSecretText(path, KEYSTORE_BYTES_MAX));
 }
 
 /** Reads the first line of a password file. Throws `KeystoreError`. */
-export async function readPasswordFile(fileSystem: FileSystem, path: string): Promise<string> {
-  const [password = ""] = (await readSecretText(fileSystem, path, PASSWORD_BYTES_MAX)).split(/\r?\n/);
-  if (password === "") throw new KeystoreError("malformed", path, "the first line is empty; expected a password");
-  return password;
+export function readPasswordFile(_fileSystem: FileSystem, path: string): Promise<string> {
+  return Promise.resolve().then(() => {
+    const [password = ""] = readSecretText(path, PASSWORD_BYTES_MAX).split(/\r?\n/);
+    if (password === "") throw new KeystoreError("malformed", path, "the first line is empty; expected a password");
+    return password;
+  });
 }
 
-async function readSecretText(fileSystem: FileSystem, path: string, bytesMax: number): Promise<string> {
+function readSecretText(path: string, bytesMax: number): string {
   try {
-    const { mode } = await stat(path);
-    if ((mode & FOREIGN_MODE_BITS) !== 0) {
-      throw new KeystoreError(
-        "permissions",
-        path,
-        `mode ${(mode & 0o777).toString(8)} gives other users access; run chmod 600`,
-      );
-    }
-    const file = await fileSystem.open(path, "existing");
-    try {
-      const size = await file.size();
-      if (size > bytesMax)
-        throw new KeystoreError("malformed", path, `${String(size)} bytes exceed ${String(bytesMax)}`);
-      return Buffer.from(await file.read(0, size)).toString("utf8");
-    } finally {
-      await file.close();
-    }
+    return readSecretFile(path, { bytesMax });
   } catch (error) {
-    if (codeOf(error) === "ENOENT" || (error instanceof FileSystemError && error.fault === "missing")) {
-      throw new KeystoreError("missing", path, "no such file");
-    }
-    throw error;
+    if (!(error instanceof SecretFileError)) throw error;
+    if (error.fault === "missing") throw new KeystoreError("missing", path, "no such file");
+    throw new KeystoreError(error.fault === "too-long" ? "malformed" : error.fault, path, `it ${error.detail}`);
   }
 }

@@ -1,0 +1,77 @@
+import { closeSync, fstatSync, openSync, readSync } from "node:fs";
+
+import { codeOf, messageOf } from "./errors.ts";
+import type { Logger } from "./logger.ts";
+
+export const SECRET_FILE_BYTES_MAX = 1024 * 1024;
+/** The permissions of the file's group and of other users. */
+const FOREIGN_MODE_BITS = 0o077;
+/** The errors that come from the path or its permissions. Any other, such as EMFILE or EIO, may pass. */
+const LASTING_CODES = new Set(["EACCES", "EPERM", "EISDIR", "ENOTDIR", "ELOOP", "ENAMETOOLONG", "ENXIO"]);
+
+/** `permissions` means that other users have access to the file, and `unreadable` that this user has none. */
+export type SecretFileFault = "missing" | "unreadable" | "permissions" | "too-long";
+
+/** A secret file cannot be used until the operator does something about it. Never contains the secret. */
+export class SecretFileError extends Error {
+  override readonly name = "SecretFileError";
+  readonly fault: SecretFileFault;
+  readonly path: string;
+  /** The message without the path in front. */
+  readonly detail: string;
+
+  constructor(fault: SecretFileFault, path: string, detail: string) {
+    super(`${path} ${detail}`);
+    this.fault = fault;
+    this.path = path;
+    this.detail = detail;
+  }
+}
+
+export interface SecretFileOptions {
+  /**
+   * What to do if other users have access to the file. The default is to refuse it. With a logger, the file is
+   * accepted with a warning. `accept` is only for a secret that another program has to read as well.
+   */
+  readonly ifExposed?: "refuse" | "accept" | Pick<Logger, "warn">;
+  readonly bytesMax?: number;
+}
+
+/**
+ * Reads a key, a password or a token, without trimming it. Throws `SecretFileError` if only the operator can help,
+ * and a plain error if the fault may pass.
+ */
+export function readSecretFile(path: string, options: SecretFileOptions = {}): string {
+  const { ifExposed = "refuse", bytesMax = SECRET_FILE_BYTES_MAX } = options;
+  const { mode, bytes } = readStart(path, bytesMax + 1);
+  if (process.platform !== "win32" && (mode & FOREIGN_MODE_BITS) !== 0 && ifExposed !== "accept") {
+    const detail = `can be read by others: chmod 600 ${path} (its mode is ${(mode & 0o777).toString(8)})`;
+    if (ifExposed === "refuse") throw new SecretFileError("permissions", path, detail);
+    ifExposed.warn(`INSECURE: the secret in ${path} ${detail}`);
+  }
+  if (bytes.length > bytesMax) throw new SecretFileError("too-long", path, `is longer than ${String(bytesMax)} bytes`);
+  return bytes.toString("utf8");
+}
+
+/** Reads until the end instead of asking for the size, because a secret may come through a pipe. */
+function readStart(path: string, length: number): { readonly mode: number; readonly bytes: Buffer } {
+  try {
+    const file = openSync(path, "r");
+    try {
+      const bytes = Buffer.alloc(length);
+      let size = 0;
+      for (let read = -1; read !== 0 && size < length; size += read) {
+        read = readSync(file, bytes, size, length - size, null);
+      }
+      return { mode: fstatSync(file).mode, bytes: bytes.subarray(0, size) };
+    } finally {
+      closeSync(file);
+    }
+  } catch (error) {
+    const code = codeOf(error) ?? "";
+    const detail = `cannot be read: ${messageOf(error)}`;
+    if (code === "ENOENT") throw new SecretFileError("missing", path, detail);
+    if (LASTING_CODES.has(code)) throw new SecretFileError("unreadable", path, detail);
+    throw new Error(`${path} ${detail}`, { cause: error });
+  }
+}
