@@ -1,3 +1,5 @@
+import { codeOf, messageOf } from "../runtime/errors.ts";
+
 export type FileFault = "missing" | "exists" | "locked" | "no-space" | "denied" | "other";
 
 export class FileSystemError extends Error {
@@ -10,6 +12,22 @@ export class FileSystemError extends Error {
     this.fault = fault;
     this.path = path;
   }
+}
+
+const FAULTS: Readonly<Record<string, FileFault>> = {
+  ENOENT: "missing",
+  EEXIST: "exists",
+  ENOSPC: "no-space",
+  EDQUOT: "no-space",
+  EACCES: "denied",
+  EPERM: "denied",
+  EROFS: "denied",
+};
+
+/** Converts an error of Node's `fs` module. */
+export function fileSystemError(path: string, error: unknown): FileSystemError {
+  if (error instanceof FileSystemError) return error;
+  return new FileSystemError(FAULTS[codeOf(error) ?? ""] ?? "other", path, messageOf(error));
 }
 
 export interface FileHandle {

@@ -2,28 +2,9 @@ import { constants } from "node:fs";
 import { chmod, mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 
-import { ClassicLevel } from "classic-level";
-
 import { sleep, systemClock } from "../runtime/clock.ts";
-import { codeOf, messageOf } from "../runtime/errors.ts";
-import {
-  FileSystemError,
-  type FileFault,
-  type FileHandle,
-  type FileSystem,
-  type OpenMode,
-  type Unlock,
-} from "./fileSystem.ts";
-
-const FAULTS: Readonly<Record<string, FileFault>> = {
-  ENOENT: "missing",
-  EEXIST: "exists",
-  ENOSPC: "no-space",
-  EDQUOT: "no-space",
-  EACCES: "denied",
-  EPERM: "denied",
-  EROFS: "denied",
-};
+import { fileSystemError, type FileHandle, type FileSystem, type OpenMode } from "./fileSystem.ts";
+import { lockPath } from "./lock.ts";
 
 const LOCK_NAME = "lock";
 
@@ -31,9 +12,7 @@ async function attempt<T>(path: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {
-    if (error instanceof FileSystemError) throw error;
-    const message = messageOf(error);
-    throw new FileSystemError(FAULTS[codeOf(error) ?? ""] ?? "other", path, message);
+    throw fileSystemError(path, error);
   }
 }
 
@@ -131,23 +110,6 @@ async function matchesIdentity(path: string, known: string): Promise<boolean> {
   return inode === knownInode && (born === "0" || knownBorn === "0" || born === knownBorn);
 }
 
-/**
- * Node has no file locks, but LevelDB locks its directory until the process exits, so an empty database serves as the
- * lock.
- */
-async function lock(directory: string): Promise<Unlock> {
-  const path = `${directory}/${LOCK_NAME}`;
-  const holder = new ClassicLevel(path, { writeBufferSize: 4096, cacheSize: 0 });
-  try {
-    await holder.open();
-  } catch (error) {
-    const cause = error instanceof Error ? error.cause : undefined;
-    if (codeOf(cause) === "LEVEL_LOCKED") throw new FileSystemError("locked", path, "in use by another process");
-    throw new FileSystemError("other", path, cause instanceof Error ? cause.message : String(error));
-  }
-  return () => holder.close();
-}
-
 export const nodeFileSystem: FileSystem = {
   makeDirectory: (path) => attempt(path, () => makeDirectory(path)),
   list: (directory) =>
@@ -164,5 +126,5 @@ export const nodeFileSystem: FileSystem = {
   syncDirectory: (directory) => attempt(directory, () => syncDirectory(directory)),
   identity: (path) => attempt(path, () => identity(path)),
   matchesIdentity: (path, known) => attempt(path, () => matchesIdentity(path, known)),
-  lock: (directory) => attempt(directory, () => lock(directory)),
+  lock: (directory) => lockPath(`${directory}/${LOCK_NAME}`),
 };
