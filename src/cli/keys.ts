@@ -1,4 +1,4 @@
-import { readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, statSync } from "node:fs";
 
 import { Argument, type Command } from "commander";
 
@@ -20,6 +20,7 @@ import {
   type TransferOptions,
 } from "../signer/keyTransfer.ts";
 import { addTransportKey, addVotingKey } from "../signer/validatorKeys.ts";
+import { writeFileDurably } from "../storage/durableFile.ts";
 import { nodeFileSystem } from "../storage/nodeFileSystem.ts";
 import { wholeNumber } from "./options.ts";
 import { addJsonOption, report, type ReportOptions } from "./report.ts";
@@ -61,7 +62,7 @@ export function addKeys(program: Command): void {
       writeNew(options.out, "");
       try {
         const exporting = configured("--key-dir", exportKeys(transfer));
-        writeFileSync(options.out, await busy("Exporting the keys", exporting, options));
+        writeFileDurably(options.out, await busy("Exporting the keys", exporting, options));
       } catch (error) {
         // The empty file could be mistaken for the keys.
         rmSync(options.out);
@@ -114,7 +115,7 @@ async function transferOf(options: Options): Promise<TransferOptions> {
 
 function writeNew(path: string, text: string): void {
   try {
-    writeFileSync(path, text, { mode: 0o600, flag: "wx" });
+    writeFileDurably(path, text, { mode: 0o600, exclusive: true });
   } catch (error) {
     throw new ConfigError([`${path} cannot be written: ${messageOf(error)}`]);
   }
