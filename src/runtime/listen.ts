@@ -40,7 +40,7 @@ const PASSING: Readonly<Record<string, string>> = {
  * Starts a server, and returns what its `listen` returns. Throws `ConfigError` if the port stays taken or is
  * forbidden, and a plain error if a restart may help. Both name the settings.
  */
-export async function listen<T>(
+export async function listen<T = string>(
   app: Listener<T>,
   address: ListenAddress,
   clock: Pick<Clock, "setTimer"> = systemClock,
