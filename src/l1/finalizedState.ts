@@ -147,7 +147,7 @@ export class FinalizedState {
     this.#trustPeriod ??= await lightClientAt(book.lightClient, client.provider).TRUST_PERIOD();
     reading.last = { number: block.number, hash: block.hash, height };
     [this.#shown, this.#block, this.#leases] = [reading, block, leasesFrom(reading.leases, block.timestamp)];
-    for (const { number, hash } of blocks.values()) this.#hashes.set(number, hash);
+    for (const { number, hash } of [...blocks.values(), block]) this.#hashes.set(number, hash);
     for (const number of [...this.#hashes.keys()].slice(0, -HASHES_MAX)) this.#hashes.delete(number);
     await this.#save(reading, reading.last);
     return true;
@@ -187,8 +187,8 @@ export class FinalizedState {
     // A missing block does not imply a reorg: a load balancer may have routed the request to a lagging node.
     if (same === undefined) throw new L1DataError(`an L1 endpoint lags: it has no block ${String(last.number)}`);
     if (same.hash !== last.hash) return false;
-    // If there is a gap below `blocks`, parent hashes cannot be checked, so rely on this response.
-    if (blocks.size > 0 && !blocks.has(last.number + 1n)) return true;
+    // If there is no newer block, or a gap below `blocks`, parent hashes cannot be checked, so rely on this response.
+    if (!blocks.has(last.number + 1n)) return true;
     throw new L1DataError(`L1 returned two different blocks with number ${String(last.number)}`);
   }
 

@@ -290,6 +290,15 @@ describe("events are cached across restarts", () => {
     expect(logCalls()).toBeLessThan(5);
   });
 
+  it("a restart keeps the view of L1 if no block has become final since", async () => {
+    begin();
+    await stateOver([endpoint], cacheFile()).advance();
+    const state = stateOver([endpoint], cacheFile());
+    expect(await state.advance()).toBe(true);
+    expect([state.block?.number, state.hashAt(l1.head)]).toEqual([l1.head, l1.hashAt(l1.head)]);
+    expect([state.stake.committees.length, state.lightClient?.isFrozen]).toEqual([1, false]);
+  });
+
   it("ignores a file that is corrupt or belongs to other contracts or another chain", async () => {
     begin();
     await stateOver([endpoint], cacheFile()).advance();
