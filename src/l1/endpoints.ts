@@ -1,26 +1,22 @@
-import { sleep, type CancelTimer, type Clock } from "../runtime/clock.ts";
-import { displayUrl } from "../runtime/httpAddress.ts";
+import type { CancelTimer } from "../runtime/clock.ts";
+import { endpointName } from "../runtime/endpointNames.ts";
 import type { Logger } from "../runtime/logger.ts";
 import { agreedValue, quorumOf } from "./agreement.ts";
 import { L1DataError, L1UnavailableError, L1WrongChainError, type EndpointFailure } from "./l1Errors.ts";
+import { Repeater, type RepeaterOptions } from "./repeater.ts";
 import { isEndpointFault } from "./rpcErrors.ts";
 import { EndpointFault, requestRpc, type RpcAnswer } from "./rpcRequest.ts";
 
 /** The number of endpoints is limited because a request may go to all of them. */
 export const ENDPOINTS_MAX = 8;
 
-export interface EndpointsOptions {
+export interface EndpointsOptions extends RepeaterOptions {
   /** HTTP JSON-RPC URLs, in order of preference. */
   readonly urls: readonly string[];
   readonly chainId: bigint;
-  /** The timeout for one request to one endpoint. */
-  readonly timeoutMs: number;
-  readonly clock: Clock;
   readonly logger?: Pick<Logger, "info" | "warn">;
   /** EP-1: with three or more endpoints, require a majority to agree. Otherwise the first response is used. */
   readonly agreement?: boolean;
-  /** How long a request may wait while all endpoints are rate limiting us. */
-  readonly patienceMs?: number;
 }
 
 export interface EndpointHealth {
@@ -46,6 +42,9 @@ interface Endpoint {
   /** When it last failed. Responses to earlier requests do not mark it healthy again. */
   failedAt: number;
   backoffUntil: number;
+  /** When a failure was last logged, and whether the recovery is still to be logged. */
+  loggedAt: number;
+  isLogged: boolean;
   /** The number of consecutive rate-limit responses. */
   limits: number;
   limitedUntil: number;
@@ -64,6 +63,9 @@ const BACKOFF_FIRST_MS = 1_000;
 const BACKOFF_MAX_MS = 30_000;
 /** The cap on `Retry-After`. Maintenance pages often ask for an hour but are gone after a minute. */
 const RETRY_AFTER_MAX_MS = 60_000;
+/** An endpoint that fails now and then is logged this often, unless it fails `FAILURES_LOGGED` times in a row. */
+const LOG_INTERVAL_MS = 60_000;
+const FAILURES_LOGGED = 5;
 /** EP-6: how long to wait for the remaining endpoints once enough have responded. */
 const LATE_MS = 1_000;
 /** An endpoint is unhealthy after more consecutive rate limits than this, which takes about half a minute. */
@@ -91,12 +93,14 @@ const AT_BLOCK: ReadonlyMap<string, number> = new Map([
  * ETH-4: a request fails over to the next endpoint on an HTTP error, a JSON-RPC error or an invalid response.
  * EP-3: an endpoint that has failed is tried last for a while.
  * EP-4: an endpoint that rate limits us receives no requests for a while, even if it is the only one.
+ * EP-7: a request that fails on every endpoint is repeated.
  */
 export class Endpoints {
   readonly #options: EndpointsOptions;
   readonly #endpoints: readonly Endpoint[];
   /** The number of matching responses required. */
   readonly #quorum: number;
+  readonly #repeater: Repeater;
   #headReadAt = Number.NEGATIVE_INFINITY;
   #head: Promise<number> | undefined;
 
@@ -109,14 +113,20 @@ export class Endpoints {
     }
     this.#options = options;
     this.#quorum = agreement ? quorumOf(urls.length) : 1;
-    this.#endpoints = urls.map((address) => ({
+    this.#repeater = new Repeater(options, (since) => {
+      const ends = this.#endpoints.flatMap(({ limitedUntil }) => (limitedUntil > since ? [limitedUntil] : []));
+      return ends.length === 0 ? undefined : Math.min(...ends);
+    });
+    this.#endpoints = urls.map((address, index) => ({
       address,
-      url: displayUrl(address),
+      url: endpointName(address, index, urls),
       isChecked: false,
       wrongChain: undefined,
       failures: 0,
       failedAt: Number.NEGATIVE_INFINITY,
       backoffUntil: 0,
+      loggedAt: Number.NEGATIVE_INFINITY,
+      isLogged: false,
       limits: 0,
       limitedUntil: 0,
       lags: false,
@@ -139,7 +149,7 @@ export class Endpoints {
 
   /** Sends a request. An error in the response is caused by the request itself, never by an endpoint. */
   ask(method: string, params: readonly unknown[], check: Check = () => undefined): Promise<RpcAnswer> {
-    return this.#whenAllowed(async () => {
+    return this.#repeater.run({ method, params }, async () => {
       const isPinned = this.#options.agreement === true && this.#endpoints.length > 1;
       const asked = isPinned ? await this.#atHead(method, params) : params;
       return this.#quorum === 1 ? this.#askInOrder(method, asked, check) : this.#askForAgreement(method, asked, check);
@@ -155,13 +165,18 @@ export class Endpoints {
 
   /** Sends a request to every endpoint and returns the responses. */
   async askAll(method: string, params: readonly unknown[]): Promise<readonly RpcAnswer[]> {
-    return (await this.#whenAllowed(() => this.#askEach(method, params))).answers.map(({ answer }) => answer);
+    const { answers } = await this.#repeater.run({ method, params }, () => this.#askEach(method, params));
+    return answers.map(({ answer }) => answer);
   }
 
   /** EP-2: the highest block that enough endpoints have reached. Undefined if there is none yet. */
-  async newest(method: string, params: readonly unknown[], heightOf: (result: unknown) => bigint): Promise<unknown> {
+  newest(method: string, params: readonly unknown[], heightOf: (result: unknown) => bigint): Promise<unknown> {
+    return this.#repeater.run({ method, params }, () => this.#newest(method, params, heightOf));
+  }
+
+  async #newest(method: string, params: readonly unknown[], heightOf: (result: unknown) => bigint): Promise<unknown> {
     const check: Check = (result) => result === null || heightOf(result);
-    const { answers, failures } = await this.#whenAllowed(() => this.#askEach(method, params, check));
+    const { answers, failures } = await this.#askEach(method, params, check);
     const given = answers.filter(({ answer }) => answer.error === undefined);
     const found = given.flatMap(({ endpoint, answer: { result } }) => {
       return result === null ? [] : [{ endpoint, result, height: heightOf(result) }];
@@ -335,25 +350,10 @@ export class Endpoints {
     return new L1UnavailableError(method, failures.length === 0 ? rateLimited : failures);
   }
 
-  async #whenAllowed<T>(work: () => Promise<T>): Promise<T> {
-    const { clock, patienceMs = 0 } = this.#options;
-    const until = clock.monotonicMs() + patienceMs;
-    for (;;) {
-      const began = clock.monotonicMs();
-      try {
-        return await work();
-      } catch (error) {
-        const limited = this.#endpoints.filter(({ limitedUntil }) => limitedUntil > began);
-        const next = Math.min(...limited.map(({ limitedUntil }) => limitedUntil));
-        if (!(error instanceof L1UnavailableError) || next > until) throw error;
-        await sleep(clock, next - clock.monotonicMs());
-      }
-    }
-  }
-
   #recovered(endpoint: Endpoint, askedAt: number): void {
     if (endpoint.failedAt > askedAt) return;
-    if (endpoint.failures > 0) this.#options.logger?.info("L1 endpoint recovered", { endpoint: endpoint.url });
+    if (endpoint.isLogged) this.#options.logger?.info("L1 endpoint recovered", { endpoint: endpoint.url });
+    endpoint.isLogged = false;
     [endpoint.failures, endpoint.backoffUntil, endpoint.limits, endpoint.lastError] = [0, 0, 0, undefined];
   }
 
@@ -371,7 +371,10 @@ export class Endpoints {
       endpoint.isChecked = false;
       endpoint.failures += 1;
       endpoint.backoffUntil = now + backoffMs(endpoint.failures);
-      if (endpoint.failures === 1) logger?.warn("L1 endpoint failed", fields);
+      if (endpoint.isLogged || (endpoint.failures < FAILURES_LOGGED && now - endpoint.loggedAt < LOG_INTERVAL_MS))
+        return;
+      [endpoint.loggedAt, endpoint.isLogged] = [now, true];
+      logger?.warn("L1 endpoint failed", fields);
     } else if (endpoint.limitedUntil <= now) {
       // Concurrent requests are rate limited together, so count them once.
       endpoint.limits += 1;

@@ -4,6 +4,7 @@ import { parseBlock, type L1Block, type L1Log } from "./l1Data.ts";
 import { L1DataError, L1UnavailableError } from "./l1Errors.ts";
 import { readLogs, type LogQuery } from "./l1Logs.ts";
 import { RangeSize, type Page } from "./ranges.ts";
+import { REPEAT_DELAYS_MS } from "./repeater.ts";
 import { RpcProvider } from "./rpcProvider.ts";
 
 /** Which L1 blocks count as final: those up to the `finalized` tag or, on development chains, below a certain depth. */
@@ -37,7 +38,7 @@ const PATIENCE_MS = 10_000;
 
 export function createL1Client(options: L1ClientOptions): L1Client {
   const { chainId, finality } = options;
-  const endpoints = new Endpoints({ patienceMs: PATIENCE_MS, ...options });
+  const endpoints = new Endpoints({ patienceMs: PATIENCE_MS, repeatDelaysMs: REPEAT_DELAYS_MS, ...options });
   const provider = new RpcProvider(endpoints, chainId, options.pollingIntervalMs);
   const size = new RangeSize();
 

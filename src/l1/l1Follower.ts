@@ -3,9 +3,11 @@ import type { Lease } from "../mempool/leases.ts";
 import type * as Committee from "../protocol/Committee.ts";
 import { FIRST_COMMITTEE, NO_COMMITTEE, type CommitteeId } from "../protocol/scalars.ts";
 import type { Clock } from "../runtime/clock.ts";
+import { messageOf } from "../runtime/errors.ts";
 import type { Logger } from "../runtime/logger.ts";
 import type { EndpointHealth } from "./endpoints.ts";
 import { FinalizedState, type FinalizedStateOptions } from "./finalizedState.ts";
+import { unlessDropped } from "./history.ts";
 import { isL1Unavailable } from "./l1Errors.ts";
 import type { Anchor, AppliedResume, L1View, LightClientState, Position } from "./l1View.ts";
 import {
@@ -18,6 +20,8 @@ import {
 
 /** The maximum number of older block hashes that can be cached, or waiting to be fetched. */
 const WANTED_MAX = 256;
+/** How often a failure that lasts is logged again. */
+const REMINDER_MS = 300_000;
 
 export interface L1FollowerOptions extends FinalizedStateOptions {
   readonly decodeNetwork: NetworkDecoder;
@@ -38,6 +42,8 @@ export class L1Follower implements L1View {
   readonly #older = new Map<bigint, Hash>();
   readonly #wanted = new Set<bigint>();
   #reachable = false;
+  #lastError: string | undefined;
+  #loggedAt = Number.NEGATIVE_INFINITY;
   #stopped = false;
   #wake: (() => void) | undefined;
   #loop: Promise<void> = Promise.resolve();
@@ -54,6 +60,11 @@ export class L1Follower implements L1View {
 
   reachable(): boolean {
     return this.#reachable;
+  }
+
+  /** Why the last attempt to read L1 failed. Undefined if it succeeded, or if there was none yet. */
+  get lastError(): string | undefined {
+    return this.#lastError;
   }
 
   hashAt(number: bigint): Hash | undefined {
@@ -180,13 +191,11 @@ export class L1Follower implements L1View {
       const fetched = await this.#fetchWanted();
       if (!this.#reachable) logger.info("L1 is responding", { finalized: this.#state.block?.number });
       const hasChanged = changed || fetched || !this.#reachable;
-      this.#reachable = true;
+      [this.#reachable, this.#lastError] = [true, undefined];
       if (hasChanged) this.#announce();
       return true;
     } catch (error) {
-      if (isL1Unavailable(error)) {
-        if (this.#reachable) logger.warn("L1 is not responding; repeating the last anchor", { reason: error.message });
-      } else logger.error("L1 could not be read", { error });
+      this.#report(error);
       const hasChanged = this.#reachable;
       this.#reachable = false;
       if (hasChanged) this.#announce();
@@ -194,11 +203,23 @@ export class L1Follower implements L1View {
     }
   }
 
+  /** ETH-5: logs the first failure, even at startup, and then a reminder now and then. */
+  #report(error: unknown): void {
+    const { clock, logger } = this.#options;
+    const isFirst = this.#lastError === undefined;
+    this.#lastError = messageOf(error);
+    if (!isFirst && clock.monotonicMs() - this.#loggedAt < REMINDER_MS) return;
+    this.#loggedAt = clock.monotonicMs();
+    if (!isL1Unavailable(error)) logger.error("L1 could not be read", { error });
+    else logger.warn("L1 is not responding; repeating the last anchor", { reason: error.message });
+  }
+
   async #fetchWanted(): Promise<boolean> {
     let fetched = false;
     for (const number of [...this.#wanted]) {
       this.#wanted.delete(number);
-      const block = await this.#options.client.blockByNumber(number);
+      // A proposal can name any old block, so one that the endpoint has dropped says nothing about L1's health.
+      const block = await unlessDropped(this.#options.client.blockByNumber(number));
       if (block === undefined) continue;
       if (this.#older.size >= WANTED_MAX) this.#older.clear();
       this.#older.set(number, block.hash);

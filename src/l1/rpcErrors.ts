@@ -59,7 +59,7 @@ const TRANSACTIONS: readonly Row[] = [
 ];
 
 const LOGS: readonly Row[] = [
-  ["lacks", /beyond current head|invalid block range|archive|pruned|expired/],
+  ["lacks", /beyond current head|invalid block range|archive|pruned|expired|earliest available|old data/],
   ["range", /range|results|\blogs\b|blocks|response|too (big|large|wide)/],
 ];
 

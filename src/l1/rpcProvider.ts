@@ -36,8 +36,16 @@ export class RpcProvider extends JsonRpcApiProvider {
   async #answer({ id, method, params }: JsonRpcPayload): Promise<JsonRpcResult | JsonRpcError> {
     const list: readonly unknown[] = Array.isArray(params) ? params : [params];
     const { result, error } = await this.#endpoints.ask(method, list);
-    // If one endpoint accepted the transaction but failed to respond, the next reports it as already known.
-    if (error?.fault === "known") return { id, result: keccak256(String(list[0])) };
+    if (error?.fault === "known" || error?.fault === "nonce-used") {
+      // If an endpoint accepted the transaction but failed to respond, the next attempt finds it pending or mined.
+      const hash = keccak256(String(list[0]));
+      if (error.fault === "known" || (await this.#isKnown(hash))) return { id, result: hash };
+    }
     return error === undefined ? { id, result } : { id, error };
+  }
+
+  async #isKnown(hash: string): Promise<boolean> {
+    const { result } = await this.#endpoints.ask("eth_getTransactionByHash", [hash]);
+    return result !== undefined && result !== null;
   }
 }

@@ -73,7 +73,7 @@ describe("ETH-18: logs are read in ranges that every provider accepts", () => {
     const endpoint = await l1.endpoint((method) =>
       method === "eth_getLogs" ? { status: 403, body: "no" } : undefined,
     );
-    const client = connectTo([endpoint]);
+    const client = connectTo([endpoint], { repeatDelaysMs: [] });
     const error = await idsFrom(client).catch((caught: unknown) => caught);
     expect(isL1Unavailable(error)).toBe(true);
     expect(endpoint.asked.get("eth_getLogs")).toBe(1);
