@@ -31,7 +31,14 @@ export {
 export { readKeyFiles, type InstallArguments, type KeyFile, type KeyFileSource } from "../l1/installation.ts";
 export type { AdoptArguments, LearnArguments } from "../l1/remoteLightClient.ts";
 export { confirmedTransaction, type ConfirmedTransaction, type FinalBlock } from "../lightclient/l1Proofs.ts";
-export type { CheckpointOnL1, CheckpointSource, NamespaceProofOnL1, TransactionProofOnL1 } from "./l1Proof.ts";
+export {
+  CheckpointsUnknownError,
+  type CheckpointOnL1,
+  type CheckpointSource,
+  type LatestCheckpoint,
+  type NamespaceProofOnL1,
+  type TransactionProofOnL1,
+} from "./l1Proof.ts";
 export type { EvidencePage, HandoverPage, HandoverQuery, Status, TransactionPlace } from "./endpoints.ts";
 export { publishSecret, swapOutcome, type ClosedProofOnChain, type SwapOptions, type SwapOutcome } from "./swap.ts";
 export {

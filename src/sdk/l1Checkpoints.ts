@@ -1,11 +1,18 @@
-import { Interface, type Log } from "ethers";
+import { Contract, Interface, type Log } from "ethers";
 
 import { toHash } from "../crypto/hash.ts";
+import { atOneBlock } from "../l1/atOneBlock.ts";
+import { isHistoryGone } from "../l1/history.ts";
 import { isRangeTooLarge } from "../l1/l1Logs.ts";
 import { inRanges, RangeSize } from "../l1/ranges.ts";
 import { LATEST_POSITION } from "../lightclient/checkpoint.ts";
 import { Height } from "../protocol/scalars.ts";
-import type { CheckpointOnL1, CheckpointSource } from "./l1Proof.ts";
+import {
+  CheckpointsUnknownError,
+  type CheckpointOnL1,
+  type CheckpointSource,
+  type LatestCheckpoint,
+} from "./l1Proof.ts";
 import { ethersProvider, type L1Reader } from "./l1Provider.ts";
 
 /** The light client stores only checkpoint hashes, so the heights have to be read from its events. */
@@ -15,6 +22,10 @@ const abi = new Interface([
   "event LightClientFroze(uint64 indexed committee)",
 ]);
 const TOPICS = abi.fragments.map((fragment) => abi.getEvent(fragment.format())?.topicHash ?? "");
+const STATE = [
+  "function state() view returns (uint48 height, uint32 epochShift, uint32 committee, uint48 trustedUntil, uint48 freshAt, uint48 keptAt)",
+  "function checkpointAt(uint256 position) view returns (bytes32)",
+];
 
 export interface LightClientCheckpointsOptions {
   readonly provider: L1Reader;
@@ -30,20 +41,24 @@ const RING_BLOCKS = 50_000;
 /** How far back to look for the latest checkpoint: 60 days of one-second blocks, after which an escrow refunds its payers. */
 const LATEST_BLOCKS = 60 * 86_400;
 
-/** Scans backwards from the chain's head until it finds a kept checkpoint below the height, or reaches the search limit. */
+/**
+ * Scans backwards from the chain's head until it finds a kept checkpoint below the height, reaches the search limit, or reaches
+ * blocks whose events the L1 node has dropped.
+ */
 export function lightClientCheckpoints(options: LightClientCheckpointsOptions): CheckpointSource {
   const { lightClient, deployedAtBlock } = options;
   const provider = ethersProvider(options.provider);
   const size = new RangeSize(options.logRangeBlocks === undefined ? undefined : BigInt(options.logRangeBlocks));
 
   /** The light client's events, newest first. */
-  async function* events(): AsyncGenerator<Event, void, undefined> {
-    const newest = await provider.getBlockNumber();
+  async function* events(newest: number): AsyncGenerator<Event, void, undefined> {
+    // A node that lacks the oldest blocks of a range may still have the newer ones.
+    const mayShrink = (error: unknown): boolean => isHistoryGone(error) || isRangeTooLarge(error);
     const read = (fromBlock: bigint, toBlock: bigint): Promise<Log[]> =>
       provider.getLogs({ address: lightClient, topics: [TOPICS], fromBlock, toBlock });
     const search = (oldest: number, to: number) => {
       const from = BigInt(Math.max(deployedAtBlock, oldest));
-      return inRanges({ from, to: BigInt(to), isBackward: true, size, read, isRangeTooLarge });
+      return inRanges({ from, to: BigInt(to), isBackward: true, size, read, isRangeTooLarge: mayShrink });
     };
     let isSilent = true;
     for await (const { found } of search(newest - RING_BLOCKS, newest)) {
@@ -58,24 +73,53 @@ export function lightClientCheckpoints(options: LightClientCheckpointsOptions): 
     }
   }
 
+  function latest(): Promise<LatestCheckpoint | undefined> {
+    const client = new Contract(lightClient, STATE, provider);
+    return atOneBlock(provider, async (blockTag) => {
+      const [state, checkpoint] = await Promise.all([
+        client.getFunction("state").staticCallResult({ blockTag }),
+        client.getFunction("checkpointAt").staticCall(LATEST_POSITION, { blockTag }).then(String),
+      ]);
+      return BigInt(checkpoint) === 0n ? undefined : { height: Height(integer(state[0])), hash: toHash(checkpoint) };
+    });
+  }
+
+  /** Adds the checkpoints that the events describe, by position. */
+  async function collect(stored: Map<bigint, CheckpointOnL1>, newest: number, height: Height): Promise<void> {
+    let block: Omit<CheckpointOnL1, "position"> | undefined;
+    for await (const { name, values } of events(newest)) {
+      // A freeze deletes all checkpoints.
+      if (name === "LightClientFroze") return;
+      if (name === "CheckpointAdvanced") {
+        block = { height: Height(integer(values["height"])), blockHash: toHash(String(values["blockHash"])) };
+        if (stored.size === 0) stored.set(LATEST_POSITION, { ...block, position: LATEST_POSITION });
+        continue;
+      }
+      // `CheckpointAdvanced` of the same block comes right after `CheckpointKept`, so it was read just before.
+      if (block === undefined || block.height < height) return;
+      const position = integer(values["position"]);
+      // An older entry at this position was replaced.
+      if (!stored.has(position)) stored.set(position, { ...block, position });
+    }
+  }
+
   return {
+    latest,
     checkpoints: async (height) => {
       const stored = new Map<bigint, CheckpointOnL1>();
-      let block: Omit<CheckpointOnL1, "position"> | undefined;
-      for await (const { name, values } of events()) {
-        // A freeze deletes all checkpoints.
-        if (name === "LightClientFroze") break;
-        if (name === "CheckpointAdvanced") {
-          block = { height: Height(integer(values["height"])), blockHash: toHash(String(values["blockHash"])) };
-          if (stored.size === 0) stored.set(LATEST_POSITION, { ...block, position: LATEST_POSITION });
-          continue;
-        }
-        // `CheckpointAdvanced` of the same block comes right after `CheckpointKept`, so it was read just before.
-        if (block === undefined || block.height < height) break;
-        const position = integer(values["position"]);
-        // An older entry at this position was replaced.
-        if (!stored.has(position)) stored.set(position, { ...block, position });
+      const newest = await provider.getBlockNumber();
+      // The constructor emits a checkpoint, so a search that reaches the deployment has to find one.
+      let mayBeDropped = newest - LATEST_BLOCKS <= deployedAtBlock;
+      const { blocks } = size;
+      try {
+        await collect(stored, newest, height);
+      } catch (error) {
+        if (!isHistoryGone(error)) throw error;
+        // The range shrank to one block at the oldest events, which says nothing about the node's limit.
+        [mayBeDropped, size.blocks] = [true, blocks];
       }
+      const unseen = stored.size === 0 && mayBeDropped ? await latest() : undefined;
+      if (unseen !== undefined) throw new CheckpointsUnknownError(unseen.height);
       return [...stored.values()];
     },
   };

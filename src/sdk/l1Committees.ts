@@ -1,6 +1,8 @@
 import { Contract } from "ethers";
 
 import { ZERO_HASH } from "../crypto/hash.ts";
+import { STATE_REMEDY } from "../l1/atOneBlock.ts";
+import { isHistoryGone, L1HistoryError } from "../l1/history.ts";
 import * as Committee from "../protocol/Committee.ts";
 import * as Epochs from "../protocol/Epochs.ts";
 import { CommitteeId, FIRST_COMMITTEE, Height, NO_COMMITTEE } from "../protocol/scalars.ts";
@@ -35,8 +37,15 @@ export function l1Committees({ provider, stakeTable, lightClient, blockTag }: L1
   const overrides = { blockTag: blockTag ?? "finalized" };
 
   async function read(contract: Contract, name: string, ...args: readonly unknown[]): Promise<readonly bigint[]> {
-    const values = await contract.getFunction(name).staticCallResult(...args, overrides);
-    return [...values].map((value) => BigInt(String(value)));
+    try {
+      const values = await contract.getFunction(name).staticCallResult(...args, overrides);
+      return [...values].map((value) => BigInt(String(value)));
+    } catch (cause) {
+      if (!isHistoryGone(cause)) throw cause;
+      // A newer block is no substitute, because a reorg could replace its committee.
+      const problem = `the Ethereum endpoint does not have the state of its ${overrides.blockTag} block`;
+      throw new L1HistoryError(`${problem}, from which committees are read: ${STATE_REMEDY}`, { cause });
+    }
   }
 
   return {

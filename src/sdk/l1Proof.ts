@@ -1,4 +1,5 @@
 import type { Hash } from "../crypto/hash.ts";
+import { HISTORY_REMEDY } from "../l1/history.ts";
 import * as Checkpoint from "../lightclient/checkpoint.ts";
 import type { Confirmation } from "../lightclient/confirmation.ts";
 import * as L1Proofs from "../lightclient/l1Proofs.ts";
@@ -7,7 +8,7 @@ import type { Height } from "../protocol/scalars.ts";
 import { toHex, type Hex } from "../codec/hex.ts";
 import type { NamespaceContent } from "./client.ts";
 import * as Endpoints from "./endpoints.ts";
-import { NotCheckpointedError, VerificationError } from "./errors.ts";
+import { NotCheckpointedError, SdkError, VerificationError } from "./errors.ts";
 import { historyPath } from "./follow.ts";
 import type { Transport } from "./transport.ts";
 
@@ -16,10 +17,32 @@ export interface CheckpointOnL1 extends Checkpoint.StoredCheckpoint {
   readonly blockHash: Hash;
 }
 
+/** The latest checkpoint as the light client's state describes it. */
+export interface LatestCheckpoint {
+  readonly height: Height;
+  /** See `Checkpoint.hash`. */
+  readonly hash: Hash;
+}
+
+/** The light client has checkpoints, but the L1 node has dropped the events that describe them. */
+export class CheckpointsUnknownError extends SdkError {
+  override readonly name = "CheckpointsUnknownError";
+  readonly newest: Height;
+
+  constructor(newest: Height) {
+    super(
+      `the light client has a checkpoint at height ${String(newest)}, but the Ethereum endpoint no longer has its events: ${HISTORY_REMEDY}`,
+    );
+    this.newest = newest;
+  }
+}
+
 /** A source of the light client's checkpoints, such as `lightClientCheckpoints`. */
 export interface CheckpointSource {
   /** The stored checkpoints, or at least those that a block at `height` can be proven against. */
   checkpoints(height: Height): Promise<readonly CheckpointOnL1[]>;
+  /** Used for proofs if no events are found. Undefined while the light client is frozen. */
+  latest?(): Promise<LatestCheckpoint | undefined>;
 }
 
 /** Arguments of `ConfirmationVerifier.verifyTransaction`, in order. */
@@ -75,7 +98,16 @@ async function proveBlock(
   source: CheckpointSource,
   signal?: AbortSignal,
 ): Promise<L1Proofs.BlockProof> {
-  const stored = await source.checkpoints(header.height);
+  const stored = await source.checkpoints(header.height).catch((error: unknown) => {
+    if (error instanceof CheckpointsUnknownError && source.latest !== undefined) return [];
+    throw error;
+  });
+  const latest = stored.length === 0 ? await source.latest?.() : undefined;
+  if (latest !== undefined) {
+    if (latest.height < header.height) throw new NotCheckpointedError(header.height, latest.height);
+    const hashOf = (given: Header.Header): Hash => Checkpoint.hash(Checkpoint.of(given));
+    return proveAgainst(transport, header, { ...latest, position: Checkpoint.LATEST_POSITION, hashOf }, signal);
+  }
   const chosen = Checkpoint.choose(stored, header.height);
   if (chosen === undefined) {
     const newest = stored.reduce<Height | undefined>(
@@ -84,24 +116,29 @@ async function proveBlock(
     );
     throw new NotCheckpointedError(header.height, newest);
   }
-  const head = await checkpointHeader(transport, header, chosen, signal);
-  const isSame = chosen.blockHash === Header.hash(header);
-  const history = isSame ? [] : await historyPath(transport, header, head, signal);
-  return { header, checkpoint: Checkpoint.of(head), position: chosen.position, history };
+  return proveAgainst(transport, header, { ...chosen, hash: chosen.blockHash, hashOf: Header.hash }, signal);
 }
 
-function checkpointHeader(
+/** A stored checkpoint, with a hash from L1 that identifies its header. */
+interface Target extends Checkpoint.StoredCheckpoint {
+  readonly hash: Hash;
+  readonly hashOf: (header: Header.Header) => Hash;
+}
+
+async function proveAgainst(
   transport: Transport,
   header: Header.Header,
-  { blockHash, height }: CheckpointOnL1,
+  { height, position, hash, hashOf }: Target,
   signal: AbortSignal | undefined,
-): Promise<Header.Header> {
-  if (blockHash === Header.hash(header)) return Promise.resolve(header);
+): Promise<L1Proofs.BlockProof> {
+  if (hashOf(header) === hash) return { header, checkpoint: Checkpoint.of(header), position, history: [] };
   const { request, schema } = Endpoints.block(height);
   const check = (block: { readonly header: Header.Header }, endpoint: string): Header.Header => {
-    const given = Header.hash(block.header);
-    if (given === blockHash) return block.header;
-    throw new VerificationError(endpoint, { code: "wrong-block", given, expected: blockHash });
+    const given = hashOf(block.header);
+    if (given === hash) return block.header;
+    throw new VerificationError(endpoint, { code: "wrong-block", given, expected: hash });
   };
-  return transport.ask(request, schema, check, signal);
+  const head = await transport.ask(request, schema, check, signal);
+  const history = await historyPath(transport, header, head, signal);
+  return { header, checkpoint: Checkpoint.of(head), position, history };
 }

@@ -195,6 +195,25 @@ describe("proofs on L1", () => {
     const again = await client.proveNamespace(content, checkpoints);
     await contracts.verifier.verifyBlock(again.block);
   });
+
+  it("proves a block against the latest checkpoint in the state if the L1 node has dropped all events", async () => {
+    const request = ({ method, params }: { readonly method: string; readonly params?: unknown }): Promise<unknown> =>
+      method === "eth_getLogs" ? Promise.resolve([]) : contracts.ethers.provider.send(method, params as unknown[]);
+    const lightClient = await contracts.lightClient.getAddress();
+    const source = lightClientCheckpoints({ provider: { request }, lightClient, deployedAtBlock: 0 });
+    const { height } = node.chain.tip.header;
+    await node.finalize();
+    const prove = async (from: bigint) => {
+      const { value: content } = await client.follow(NAMESPACE, { from: Height(from) }).next();
+      return (await client.proveNamespace(expectPresent(content ?? undefined, "a final block"), source)).block;
+    };
+    for (const from of [5n, height]) {
+      const block = await prove(from);
+      expect(block).toMatchObject({ position: 64n, checkpoint: { height } });
+      await contracts.verifier.verifyBlock(block);
+    }
+    expect(await rejection(prove(height + 1n))).toMatchObject({ name: "NotCheckpointedError", newest: height });
+  });
 });
 
 describe("light clients on other chains", () => {
