@@ -1,3 +1,4 @@
+import type { Gap } from "../src/l1/pastEvents.ts";
 import type { Terms, Validator } from "../src/l1/staking.ts";
 import { connection } from "./connection.ts";
 import { useQuery, type Query } from "./store.ts";
@@ -13,6 +14,10 @@ export interface Market {
   readonly terms: Terms;
   readonly validators: readonly Validator[];
   readonly yields: Readonly<Record<number, number>> | undefined;
+  /** Why the yields are unknown, if events are missing. */
+  readonly yieldsGap: Gap | undefined;
+  /** The number of newer validators that the list leaves out. */
+  readonly unlisted: number;
 }
 
 export function useMarket(): Query<Market> {
@@ -20,8 +25,9 @@ export function useMarket(): Query<Market> {
   return useQuery(
     "market",
     async () => {
-      const [terms, validators, yields] = await Promise.all([remote.terms(), remote.validators(), remote.yields()]);
-      return { terms, validators, yields };
+      const asked = [remote.terms(), remote.validators(), remote.yields(), remote.unlisted()] as const;
+      const [terms, validators, { yields, gap }, unlisted] = await Promise.all(asked);
+      return { terms, validators, yields, yieldsGap: gap, unlisted };
     },
     REFRESH_MS,
   );

@@ -16,6 +16,7 @@ export const ABI = {
     "function sharesOf(address owner, uint32 id) view returns (uint256)",
     "function ticket(uint256 number) view returns (tuple(address owner, uint32 id, uint48 openedAt, uint48 unlockAt, uint128 amount))",
     "function committeeCount() view returns (uint64)",
+    "function committee(uint64 id) view returns (uint48 createdBlock, uint208 commitment)",
     "function TOKEN() view returns (address)",
     "function UNBONDING() view returns (uint48)",
     "function ROTATION_INTERVAL() view returns (uint48)",
@@ -38,6 +39,7 @@ export const ABI = {
     "event Delegated(uint32 indexed id, address indexed owner, uint256 amount, uint256 shares)",
     "event Undelegated(uint32 indexed id, address indexed owner, uint256 indexed ticket, uint256 amount, uint256 shares)",
     "event TicketTransferred(uint256 indexed ticket, address indexed from, address indexed to)",
+    "event CommitteeCreated(uint64 indexed id, uint256 randomness, uint256 stake, bytes members)",
     "event Rewarded(uint32 indexed id, uint256 amount, uint256 commissionShares)",
     "error StakeTableNotTicketOwner(uint256 ticket, address caller, address owner)",
     "error StakeTableValidatorExited(uint32 id, uint256 exitedAt)",
@@ -60,6 +62,7 @@ export const ABI = {
     "function state() view returns (tuple(uint48 height, uint32 epochShift, uint32 committee, uint48 trustedUntil, uint48 freshAt, uint48 keptAt))",
   ],
   Leases: [
+    "function leased(uint256 day) view returns (uint256 bytesPerSecond)",
     "event Leased(uint256 indexed id, uint64 indexed namespace, address indexed owner, bytes32 submitter, uint64 bytesPerSecond, uint256 first, uint256 last)",
   ],
 } as const;

@@ -1,11 +1,8 @@
-import type { Log } from "ethers";
 import type * as z from "zod";
 
 import { toHash, type Hash } from "../../src/crypto/hash.ts";
 import * as Views from "../../src/api/views.ts";
 import * as Wire from "../../src/api/wire.ts";
-import { isRangeTooLarge } from "../../src/l1/l1Logs.ts";
-import { inRanges, RangeSize } from "../../src/l1/ranges.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import * as HandoverIndex from "../../src/protocol/HandoverIndex.ts";
 import { CommitteeId, Height, NamespaceId } from "../../src/protocol/scalars.ts";
@@ -15,7 +12,7 @@ import { NotCheckpointedError, ProblemError } from "../../src/sdk/errors.ts";
 import { followBlocks } from "../../src/sdk/follow.ts";
 import { lightClientCheckpoints } from "../../src/sdk/l1Checkpoints.ts";
 import * as L1Proof from "../../src/sdk/l1Proof.ts";
-import { leasesAbi } from "./contracts.ts";
+import { leaseReader } from "./leases.ts";
 import { proveBlock, proveTransaction, seatsOf, type Proof, type Seat, type TransactionProof } from "./proof.ts";
 import { RECENT_BLOCKS } from "./recent.ts";
 import type { Session } from "./session.ts";
@@ -28,9 +25,6 @@ export type Summary = z.output<typeof Views.summary>;
 const LISTED_MAX = 100;
 /** Pause between signature checks, to keep phones responsive. */
 const REST_MS = 400;
-/** 31 days of L1 blocks, because leases are sold at most 30 days ahead. */
-const LEASE_BLOCKS = 31 * 7_200;
-const DAY_MS = 86_400_000;
 
 /** A block that the SDK has verified, with the members that signed it or a descendant. */
 export interface Verified {
@@ -41,19 +35,12 @@ export interface Verified {
   readonly seats: readonly Seat[];
 }
 
-export interface Lease {
-  readonly bytesPerSecond: number;
-  readonly fromMs: number;
-  readonly untilMs: number;
-}
-
 /** The worker methods for blocks, transactions and rollups. */
 export function explorer(session: Session) {
   const { verifier, contracts, network, ethereum } = session;
   let following: { readonly blocks: ReturnType<typeof followBlocks>; readonly control: AbortController } | undefined;
   let resting: Promise<void> = Promise.resolve();
   let latest: Verified | undefined;
-  const size = new RangeSize();
 
   function stopFollowing(): void {
     following?.control.abort();
@@ -176,24 +163,7 @@ export function explorer(session: Session) {
       };
     },
 
-    /** A rollup's current and future leases. */
-    leases: async (namespace: bigint): Promise<readonly Lease[]> => {
-      const newest = await ethereum.provider.getBlockNumber();
-      const from = BigInt(Math.max(network.deployedAtBlock, newest - LEASE_BLOCKS));
-      const topics = leasesAbi.encodeFilterTopics("Leased", [null, namespace]);
-      const read = (fromBlock: bigint, toBlock: bigint): Promise<Log[]> =>
-        ethereum.provider.getLogs({ address: network.leases, topics, fromBlock, toBlock });
-      const logs: Log[] = [];
-      for await (const page of inRanges({ from, to: BigInt(newest), size, read, isRangeTooLarge }))
-        logs.push(...page.found);
-      const found = logs.flatMap((log) => {
-        const args = leasesAbi.parseLog(log)?.args;
-        const valueOf = (name: string): number => Number(args?.getValue(name));
-        const untilMs = (valueOf("last") + 1) * DAY_MS;
-        return [{ bytesPerSecond: valueOf("bytesPerSecond"), fromMs: valueOf("first") * DAY_MS, untilMs }];
-      });
-      return found.filter(({ untilMs }) => untilMs > verifier.clock.wallMs());
-    },
+    ...leaseReader(session),
   };
 }
 

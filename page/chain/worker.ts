@@ -1,6 +1,12 @@
 import "./withoutEval.ts";
 
 import { nobleBls } from "../../src/crypto/blsNoble.ts";
+import {
+  CREATION_UNKNOWN,
+  ForeignContractsError,
+  requireGenuineContracts,
+  type GenuineCode,
+} from "../../src/l1/genuineContracts.ts";
 import { staking } from "../../src/l1/staking.ts";
 import { EndpointsError, ProblemError } from "../../src/sdk/errors.ts";
 import { createWasmBls } from "./blsWasm.ts";
@@ -13,6 +19,9 @@ import type { Session } from "./session.ts";
 import { createVerifier } from "./verifier.ts";
 
 /** Talks to the node and to Ethereum, and checks signatures, off the main thread. */
+
+/** Injected from the compiled contracts at build time. */
+declare const GENUINE_CODE: GenuineCode;
 
 /** Why a request failed. `node` and `ethereum` name the unreachable service, and `absent` means "not found". */
 export type FailureKind = "node" | "ethereum" | "absent" | "refused" | "other";
@@ -45,8 +54,18 @@ function methodsOf(session: Session) {
   const { ethereum } = session;
   return {
     ...explorer(session),
-    ...staking({ ...session, provider: session.ethereum.provider }),
+    ...staking({ ...session, provider: ethereum.provider, stakeTableCode: GENUINE_CODE.deployed.StakeTable }),
     ...calls(session),
+    /** What a visitor must know about the contracts before delegating. Forged ones are refused by `approval`. */
+    doubts: async (): Promise<readonly string[]> => {
+      try {
+        const origin = await requireGenuineContracts(ethereum.provider, session.network, GENUINE_CODE);
+        return origin === "unknown" ? [CREATION_UNKNOWN] : [];
+      } catch (error) {
+        if (error instanceof ForeignContractsError) return [];
+        throw error;
+      }
+    },
     useWallet: (isUsed: boolean): void => {
       ethereum.useWallet(isUsed);
     },

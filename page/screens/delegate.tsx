@@ -11,7 +11,7 @@ import { announce } from "../parts/notice.tsx";
 import { Namesakes, OneValidator } from "../parts/validator.tsx";
 import { WalletButton, WrongChain } from "../parts/walletButton.tsx";
 import { cut, fullPenaltyFrom, highestPenalty, isOpen, nameOf, type Market } from "../stakes.ts";
-import { useQuery, useNow, useStore } from "../store.ts";
+import { useQuery, useNow, useStore, type Query } from "../store.ts";
 import { account } from "../wallets.ts";
 
 /** An allowance above this exceeds any possible supply, so it is shown as unlimited. */
@@ -58,10 +58,14 @@ function Form({ market, validator }: FormProps): JSX.Element {
   const { terms } = market;
   const { symbol } = terms;
   const connected = useStore(account);
-  const holdings = useQuery(`balance ${connected?.address ?? ""}`, async () =>
-    connected === undefined ? undefined : connection().remote.holdings(connected.address),
+  const funds = useQuery(`balance ${connected?.address ?? ""}`, async () =>
+    connected === undefined ? undefined : connection().remote.funds(connected.address),
   );
-  const balance = connected === undefined ? undefined : holdings.value?.balance;
+  // A wallet reads through its own endpoint, so the contracts are checked again when one connects.
+  const doubts = useQuery(`doubts ${connected?.address ?? ""} ${String(connected?.chainId)}`, () =>
+    connection().remote.doubts(),
+  );
+  const balance = connected === undefined ? undefined : funds.value?.balance;
   const [text, setText] = useState("1,000");
   const read = readAmount(text);
   const amount = "amount" in read ? read.amount : 0n;
@@ -81,8 +85,9 @@ function Form({ market, validator }: FormProps): JSX.Element {
       />
       <WrongChain />
       <Namesakes validator={validator} />
+      <Doubts answer={doubts} />
       {connected !== undefined && (
-        <Unused approved={holdings.value?.approved ?? 0n} {...{ symbol }} onChange={holdings.refetch} />
+        <Unused approved={funds.value?.approved ?? 0n} {...{ symbol }} onChange={funds.refetch} />
       )}
       <div class="two even">
         <div>
@@ -133,11 +138,36 @@ function Form({ market, validator }: FormProps): JSX.Element {
         </div>
         <Review
           {...{ market, validator, amount }}
-          isReady={amount > 0n && problem === ""}
-          onFailure={holdings.refetch}
+          isReady={amount > 0n && problem === "" && doubts.value !== undefined}
+          onFailure={funds.refetch}
         />
       </div>
     </>
+  );
+}
+
+/** Says if the contracts could not be fully checked. The visitor cannot delegate before the check has ended. */
+function Doubts({
+  answer: { value, failure, refetch },
+}: {
+  readonly answer: Query<readonly string[]>;
+}): JSX.Element | null {
+  const text = value === undefined ? failure?.message : value.join(" ");
+  if (text === undefined || text === "") return null;
+  return (
+    <div class="alert mild" id="doubts">
+      <h2>
+        <Icon name="warning" /> We couldn’t fully check the staking contract
+      </h2>
+      <p>
+        The stake table is <span class="mono">{connection().network.stakeTable}</span>, but {text}
+      </p>
+      {value === undefined && (
+        <button type="button" class="btn" onClick={refetch}>
+          Check again
+        </button>
+      )}
+    </div>
   );
 }
 

@@ -1,11 +1,14 @@
 import type { JSX } from "preact";
 
-import type { Lease, Summary } from "../chain/explorer.ts";
+import type { Gap } from "../../src/l1/pastEvents.ts";
+import type { Summary } from "../chain/explorer.ts";
+import type { Lease } from "../chain/leases.ts";
 import { connection } from "../connection.ts";
 import { bytes, date, number } from "../format.ts";
 import { partOf, rollupsIn, timeOf, useBlockFeed } from "../blockFeed.ts";
 import { EmptyState, Crumb, Facts, Head, Loaded, Section, Source } from "../parts/basics.tsx";
 import { BlocksTable } from "../parts/blocksTable.tsx";
+import { Missing } from "../parts/gap.tsx";
 import { Table } from "../parts/table.tsx";
 import { useQuery } from "../store.ts";
 
@@ -111,7 +114,11 @@ function RollupOf({ rollup }: { readonly rollup: bigint }): JSX.Element {
     return newest === undefined ? [] : remote.summaries(newest > 50n ? newest - 50n : 0n);
   });
   const shown = isQuiet ? activityOf(rollup, old.value ?? []).blocks : activity.blocks;
-  const leases = useQuery(`leases ${String(rollup)}`, () => remote.leases(rollup), LEASES_MS);
+  const leases = useQuery(
+    `leases ${String(rollup)}`,
+    () => Promise.all([remote.leases(rollup), remote.leasesGap()]),
+    LEASES_MS,
+  );
   return (
     <>
       <Crumb to="rollups">Rollups</Crumb>
@@ -153,9 +160,13 @@ function RollupOf({ rollup }: { readonly rollup: bigint }): JSX.Element {
               />
             </Section>
           )}
-          {leases.value !== undefined && (
+          {(leases.value ?? leases.failure) !== undefined && (
             <Section title="Capacity lease" from="ethereum">
-              <Leases leases={leases.value} />
+              {leases.value === undefined ? (
+                <p class="soft">{leases.failure?.message}</p>
+              ) : (
+                <Leases leases={leases.value[0]} gap={leases.value[1]} />
+              )}
             </Section>
           )}
         </aside>
@@ -164,8 +175,14 @@ function RollupOf({ rollup }: { readonly rollup: bigint }): JSX.Element {
   );
 }
 
-function Leases({ leases }: { readonly leases: readonly Lease[] }): JSX.Element {
+interface LeasesProps {
+  readonly leases: readonly Lease[];
+  readonly gap: Gap | undefined;
+}
+
+function Leases({ leases, gap }: LeasesProps): JSX.Element {
   if (leases.length === 0) {
+    if (gap !== undefined) return <Missing what="Its leases are unknown" gap={gap} />;
     return <p class="soft">No lease. This rollup shares the open capacity with everyone else.</p>;
   }
   return (
@@ -180,6 +197,7 @@ function Leases({ leases }: { readonly leases: readonly Lease[] }): JSX.Element 
         />
       ))}
       <p class="small faint under">It can always send this much data, however busy the network is.</p>
+      <Missing what="It may have more leases" gap={gap} />
     </>
   );
 }

@@ -22,9 +22,10 @@ import {
   tokens,
 } from "../format.ts";
 import { Action } from "../parts/action.tsx";
-import { EmptyState, Head, Loaded, Section, Source } from "../parts/basics.tsx";
+import { EmptyState, Head, Icon, Loaded, Section, Source } from "../parts/basics.tsx";
 import { ActionDialog } from "../parts/dialog.tsx";
 import { Field } from "../parts/field.tsx";
+import { Missing } from "../parts/gap.tsx";
 import { announce } from "../parts/notice.tsx";
 import { Slashed } from "../parts/slashed.tsx";
 import { Table } from "../parts/table.tsx";
@@ -105,7 +106,8 @@ function Account({ owner, isOwn }: AccountProps): JSX.Element {
   const value =
     market.value === undefined || holdings.value === undefined
       ? undefined
-      : { market: market.value, holdings: holdings.value };
+      : // These validators were read at the same block as the holdings, and include any that the market's list leaves out.
+        { market: { ...market.value, validators: holdings.value.validators }, holdings: holdings.value };
   const failure = market.failure ?? holdings.failure;
   return (
     <>
@@ -128,10 +130,11 @@ interface StakeProps extends Everything {
 function Stake({ market, holdings, isOwn, onChange }: StakeProps): JSX.Element {
   const { terms, validators } = market;
   const now = useNow() + terms.aheadMs;
-  const { delegations, tickets, balance } = holdings;
+  const { delegations, tickets, balance, gap, unsearched } = holdings;
   const { symbol } = terms;
   const of = (id: number): Validator | undefined => validators.find((each) => each.id === id);
   if (delegations.length === 0 && tickets.length === 0) {
+    if (unsearched !== undefined) return <Incomplete holdings={holdings} />;
     return (
       <EmptyState
         title={isOwn ? "You have nothing staked" : "This account has no stake"}
@@ -158,6 +161,7 @@ function Stake({ market, holdings, isOwn, onChange }: StakeProps): JSX.Element {
     payout({ least: sum(some.map(({ due }) => due.least)), amount: sum(some.map(({ due }) => due.amount)) });
   return (
     <>
+      <Incomplete holdings={holdings} />
       {validators.map((validator) => {
         const own = sum(exposed.filter(({ id }) => id === validator.id).map(({ amount }) => amount));
         return (
@@ -168,11 +172,12 @@ function Stake({ market, holdings, isOwn, onChange }: StakeProps): JSX.Element {
       <dl class="big">
         <Figure name="Staked and earning" value={stakeValue(earning)} unit={symbol} />
         {staked > earning && <Figure name="Not earning" value={stakeValue(staked - earning)} />}
-        <Figure name="Rewards so far" value={rewards(holdings.rewards)} isGain />
+        <Figure name="Rewards so far" value={rewardsOf(holdings)} isGain={gap === undefined} />
         <Figure name="Unbonding" value={totalOf(waiting)} />
         <Figure name="Ready to withdraw" value={totalOf(ready)} />
         <Figure name={isOwn ? "In your wallet" : "In its wallet"} value={tokens(balance)} />
       </dl>
+      <Missing what="The stake includes all rewards. We can’t tell how much of it they are" gap={gap} />
       {delegations.length > 0 && <Delegations {...{ market, delegations, isOwn, onChange }} />}
       {tickets.length > 0 && (
         <Section title="Withdrawals">
@@ -194,6 +199,25 @@ function Stake({ market, holdings, isOwn, onChange }: StakeProps): JSX.Element {
         </Section>
       )}
     </>
+  );
+}
+
+function rewardsOf({ rewards: amount }: Pick<Holdings, "rewards">): string {
+  return amount === undefined ? "unknown" : rewards(amount);
+}
+
+/** Warns if the account may own more than the screen shows. */
+function Incomplete({ holdings: { unsearched, gap } }: Pick<Everything, "holdings">): JSX.Element | null {
+  if (unsearched === undefined) return null;
+  return (
+    <div class="alert mild">
+      <h2>
+        <Icon name="warning" /> This account may own more than is shown
+      </h2>
+      <p>
+        We couldn’t search {unsearched}, because {gap}.
+      </p>
+    </div>
   );
 }
 
@@ -258,7 +282,7 @@ function Delegations({ market, delegations, isOwn, onChange }: DelegationsProps)
                 {change !== undefined && <span class="sub ph">commission {change}</span>}
               </th>
               <td class="n">{stakeValue(delegation.worth)}</td>
-              <td class="n ok">{rewards(delegation.rewards)}</td>
+              <td class={delegation.rewards === undefined ? "n" : "n ok"}>{rewardsOf(delegation)}</td>
               {yields !== undefined && <td class="n wd">{percent(yields[delegation.id] ?? 0, 2)}</td>}
               <td class="n wd">
                 {share(commission)}

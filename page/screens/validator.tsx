@@ -1,9 +1,11 @@
 import type { JSX } from "preact";
 
-import type { ValidatorEvent, Validator } from "../../src/l1/staking.ts";
+import type { Validator } from "../../src/l1/staking.ts";
+import type { ValidatorEvent } from "../../src/l1/validatorRecord.ts";
 import { connection } from "../connection.ts";
 import { date, penalty, percent, share, span, time, tokens } from "../format.ts";
 import { Facts, Hash, Head, Icon, Loaded, Section, Source } from "../parts/basics.tsx";
+import { Missing } from "../parts/gap.tsx";
 import { Slashed } from "../parts/slashed.tsx";
 import { UptimeSection } from "../parts/uptime.tsx";
 import { Namesakes, OneValidator, Status, Website } from "../parts/validator.tsx";
@@ -113,7 +115,14 @@ function Record({ id }: { readonly id: number }): JSX.Element {
   return (
     <Section title="Record" from="ethereum">
       <Loaded answer={answer}>
-        {(deeds) => <Facts of={deeds.map((deed) => [`${date(deed.atMs)}, ${time(deed.atMs)}`, textOf(deed)])} />}
+        {({ events, gap }) => (
+          <>
+            {events.length > 0 && (
+              <Facts of={events.map((deed) => [`${date(deed.atMs)}, ${time(deed.atMs)}`, textOf(deed)])} />
+            )}
+            <Missing what="This record is incomplete" gap={gap} />
+          </>
+        )}
       </Loaded>
     </Section>
   );

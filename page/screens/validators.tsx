@@ -89,7 +89,7 @@ export function ValidatorsScreen(): JSX.Element {
 }
 
 function List({ market }: { readonly market: Known }): JSX.Element {
-  const { validators, yields, uptimes } = market;
+  const { validators, yields, yieldsGap, unlisted, uptimes } = market;
   const [order, setOrder] = useState<Order>();
   const [compared, setCompared] = useState<readonly number[]>([]);
   const [isWhole, setWhole] = useState(false);
@@ -194,9 +194,12 @@ function List({ market }: { readonly market: Known }): JSX.Element {
         <Source of="ethereum" />
       </div>
       <p class="small faint under">
-        {yields === undefined
-          ? "Yearly rewards will be shown after the first day of payments from rollups. "
-          : "APR is based on what rollups paid over the last 30 days, after commission. It isn’t guaranteed. "}
+        {unlisted > 0 && `The list leaves out the newest ${String(unlisted)} validators. `}
+        {yieldsGap !== undefined
+          ? `Yearly rewards are unknown, because ${yieldsGap}. `
+          : yields === undefined
+            ? "Yearly rewards will be shown after the first day of payments from rollups. "
+            : "APR is based on what rollups paid over the last 30 days, after commission. It isn’t guaranteed. "}
         {uptimes.size > 0 && "Uptime is measured by this node. "}The penalty grows if other validators are slashed at
         about the same time. Select two or three validators to compare them.
       </p>

@@ -6,7 +6,8 @@ import { z } from "zod";
 import type { Hex } from "../codec/hex.ts";
 import { compiledPath, type ContractName } from "./contracts.ts";
 import { creationCodeOf } from "./creations.ts";
-import type { DeployedCode, GenuineCode } from "./genuineContracts.ts";
+import type { DeployedCode } from "./deployedCode.ts";
+import type { GenuineCode } from "./genuineContracts.ts";
 
 export const hexData = z.custom<Hex>((value) => typeof value === "string" && /^0x([0-9a-f]{2})*$/.test(value));
 export const places = z.array(z.object({ start: z.int(), length: z.int() }));
@@ -39,5 +40,5 @@ export function genuineCode(): GenuineCode {
 
 function deployedCodeOf({ deployedBytecode: code, immutables }: Compiled): DeployedCode {
   // Deployed code ends with the same metadata as creation code.
-  return { ...creationCodeOf(code), length: dataLength(code), immutables: Object.values(immutables).flat() };
+  return { ...creationCodeOf(code), length: dataLength(code), immutables };
 }

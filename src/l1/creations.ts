@@ -2,7 +2,8 @@ import { dataLength, dataSlice, getCreateAddress, keccak256, type Provider } fro
 
 import { fromHex, toHex, type Hex } from "../codec/hex.ts";
 import type { AddressBook } from "./addressBook.ts";
-import { L1DataError } from "./l1Errors.ts";
+import { HISTORY_REMEDY, L1HistoryError } from "./history.ts";
+import { blockIfKept } from "./pastEvents.ts";
 
 /** How a contract was created. */
 export interface Creation {
@@ -11,7 +12,22 @@ export interface Creation {
   readonly time: number;
 }
 
-/** Finds the transactions that created these contracts, within `blocksMax` blocks from the start of the deployment. */
+/** The endpoint has dropped a block that may have created a contract. */
+class BlockGoneError extends L1HistoryError {
+  readonly block: number;
+
+  constructor(block: number) {
+    super(
+      `the Ethereum endpoint does not have block ${String(block)}, which is needed to see how the contracts were created: ${HISTORY_REMEDY}`,
+    );
+    this.block = block;
+  }
+}
+
+/**
+ * Finds the transactions that created these contracts, within `blocksMax` blocks from the start of the deployment. Throws if the
+ * endpoint has dropped one of those blocks.
+ */
 export async function findCreations(
   provider: Provider,
   { deployedAtBlock }: Pick<AddressBook, "deployedAtBlock">,
@@ -22,10 +38,8 @@ export async function findCreations(
   const found = new Map<Hex, Creation>();
   const last = Math.min(await provider.getBlockNumber(), deployedAtBlock + blocksMax);
   for (let number = deployedAtBlock; number <= last && missing.size > 0; number++) {
-    const block = await provider.getBlock(number, true);
-    // Some nodes drop old blocks.
-    if (block === null)
-      throw new L1DataError(`the Ethereum endpoint does not have block ${String(number)}: use another one`);
+    const block = await blockIfKept(provider, number, true);
+    if (block === undefined) throw new BlockGoneError(number);
     for (const { to, from, nonce, data } of block.prefetchedTransactions) {
       if (to !== null) continue;
       const address = toHex(fromHex(getCreateAddress({ from, nonce })));
@@ -51,17 +65,85 @@ export function creationCodeOf(bytecode: string): CreationCode {
   return { bytes, hash: keccak256(dataSlice(bytecode, 0, bytes)) };
 }
 
+/** `unknown` means that the stake table may be older than the oldest block that the endpoint has. */
+export type Origin = "genuine" | "foreign" | "unknown";
+
+/** January 2026, before Crema was written. Many endpoints have dropped only blocks that are much older. */
+const LAUNCHED_AT_MIN = Date.UTC(2026, 0) / 1_000;
+/** Endpoints commonly keep the state of about this many blocks. */
+const STATE_DEPTHS = [10_000, 100];
+
 /**
  * Whether the stake table of an address book was created with this code. Comparing its deployed code is not enough: a
  * malicious constructor could write false records first, such as tickets for everything that others will stake, and
- * then deploy the genuine code.
+ * then deploy the genuine code. `launchedAt` is the time of its creation according to its deployed code.
  */
-export async function isStakeTable(
+export async function originOfStakeTable(
   provider: Provider,
-  book: Pick<AddressBook, "stakeTable" | "deployedAtBlock">,
+  book: Pick<AddressBook, "stakeTable" | "token" | "deployedAtBlock">,
   { bytes, hash }: CreationCode,
+  launchedAt: number,
+): Promise<Origin> {
+  /** Returns the block at which the search ended, if the endpoint does not have it. */
+  const search = async (deployedAtBlock: number, blocksMax: number): Promise<Origin | number | undefined> => {
+    try {
+      const creations = await findCreations(provider, { deployedAtBlock }, [book.stakeTable], blocksMax);
+      const data = creations.get(book.stakeTable)?.data;
+      if (data === undefined) return undefined;
+      return dataLength(data) > bytes && keccak256(dataSlice(data, 0, bytes)) === hash ? "genuine" : "foreign";
+    } catch (error) {
+      if (error instanceof BlockGoneError) return error.block;
+      throw error;
+    }
+  };
+  const gone = await search(book.deployedAtBlock, DEPLOYMENT_BLOCKS_MAX);
+  if (typeof gone !== "number") return gone ?? "foreign";
+  // A forger chooses `deployedAtBlock`, and would name a block that is gone. So look where the code says it was created.
+  if (launchedAt < LAUNCHED_AT_MIN) return "foreign";
+  const newest = await provider.getBlockNumber();
+  const { first, isOldest } = await firstBlockFrom(provider, launchedAt, gone, newest);
+  // On development chains, several blocks can have the same time.
+  const last = Math.min(newest, first + DEPLOYMENT_BLOCKS_MAX);
+  for (let number = first; number <= last; number++) {
+    if ((await blockIfKept(provider, number))?.timestamp !== launchedAt) break;
+    const origin = await search(number, 0);
+    if (origin !== undefined) return typeof origin === "number" ? "unknown" : origin;
+  }
+  if (!isOldest) return "foreign";
+  // The forger chooses `launchedAt` too, but cannot put the contract into an old state.
+  const blocks = [first, ...STATE_DEPTHS.map((depth) => newest - depth)].filter((number) => number >= first);
+  const absences = await Promise.all(blocks.map((number) => wasAbsent(provider, book, number)));
+  return absences.includes(true) ? "foreign" : "unknown";
+}
+
+/** Finds the first block after `gone` that the endpoint has, and that is not older than `time`. */
+async function firstBlockFrom(
+  provider: Provider,
+  time: number,
+  gone: number,
+  newest: number,
+): Promise<{ readonly first: number; readonly isOldest: boolean }> {
+  let [before, first, isOldest] = [gone, newest + 1, true];
+  while (first - before > 1) {
+    const middle = Math.floor((before + first) / 2);
+    const block = await blockIfKept(provider, middle);
+    if (block !== undefined && block.timestamp >= time) first = middle;
+    else [before, isOldest] = [middle, block === undefined];
+  }
+  return { first, isOldest };
+}
+
+/** Whether a block's state lacks the stake table. It must have the token, because a dropped state can look empty. */
+async function wasAbsent(
+  provider: Provider,
+  { stakeTable, token }: Pick<AddressBook, "stakeTable" | "token">,
+  number: number,
 ): Promise<boolean> {
-  const { data = "0x" } =
-    (await findCreations(provider, book, [book.stakeTable], DEPLOYMENT_BLOCKS_MAX)).get(book.stakeTable) ?? {};
-  return dataLength(data) > bytes && keccak256(dataSlice(data, 0, bytes)) === hash;
+  try {
+    const [ofTable, ofToken] = await Promise.all([stakeTable, token].map((each) => provider.getCode(each, number)));
+    return ofTable === "0x" && ofToken !== "0x";
+  } catch {
+    // Providers refuse old states in many ways, and none of them is evidence.
+    return false;
+  }
 }

@@ -1,16 +1,11 @@
-import { Contract, getBytes, keccak256, type Provider } from "ethers";
+import { Contract, type Provider } from "ethers";
 
 import type { AddressBook } from "./addressBook.ts";
-import { isStakeTable, type CreationCode } from "./creations.ts";
-
-/** Identifies a contract's deployed code, excluding the values of immutables and the metadata hash. */
-export interface DeployedCode {
-  readonly length: number;
-  readonly immutables: readonly { readonly start: number; readonly length: number }[];
-  /** The hash covers this many bytes. */
-  readonly bytes: number;
-  readonly hash: string;
-}
+import { originOfStakeTable, type CreationCode } from "./creations.ts";
+import { immutablesOf, type DeployedCode, type Immutables } from "./deployedCode.ts";
+import { HISTORY_REMEDY } from "./history.ts";
+import { shortfallOf } from "./solvency.ts";
+import { WAD } from "./stakeRules.ts";
 
 /** Identifies the contracts that can move stake. It is small enough to build into the page. */
 export interface GenuineCode {
@@ -29,17 +24,27 @@ export class ForeignContractsError extends Error {
   }
 }
 
+/** Why the contracts could not be fully checked. Show it before anybody pays tokens into them. */
+export const CREATION_UNKNOWN =
+  "the Ethereum endpoint no longer has the block that created the stake table, so its creation could not be checked. " +
+  "Its code is Crema's, but a forged stake table could hide claims on the tokens that you pay in. Taking tokens out is safe. " +
+  `Before you pay, compare its address with one from a source that you trust, or ${HISTORY_REMEDY}.`;
+
 /**
- * Throws `ForeignContractsError` unless an account can safely use these contracts. A forged address book can name
- * contracts that respond to every call as expected, but their code and creation cannot be forged. `known` is the
- * address of a stake table that the user trusts, regardless of its code.
+ * Throws `ForeignContractsError` if these contracts are not Crema's. A forged address book can name contracts that respond to
+ * every call as expected, but their code and creation cannot be forged. `known` is the address of a stake table that the user
+ * trusts, regardless of its code.
+ *
+ * Returns `unknown` if the endpoint has dropped the creation, and nothing in the code or the state speaks against the contracts.
+ * That proves less, because a mapping cannot be listed: a constructor can hide shares or a ticket under any key.
  */
 export async function requireGenuineContracts(
   provider: Provider,
   book: Pick<AddressBook, "stakeTable" | "slasher" | "lightClient" | "token" | "deployedAtBlock">,
   genuine: GenuineCode,
   known?: string,
-): Promise<void> {
+): Promise<"genuine" | "unknown"> {
+  const immutables = new Map<string, Immutables | undefined>();
   const named = [
     ["StakeTable", book.stakeTable],
     ["Slasher", book.slasher],
@@ -49,7 +54,8 @@ export async function requireGenuineContracts(
     named.map(async ([name, address]) => {
       const code = await provider.getCode(address);
       if (code === "0x") return `there is no contract at ${address}`;
-      if (book.stakeTable === known || isCode(code, genuine.deployed[name])) return undefined;
+      immutables.set(name, immutablesOf(code, genuine.deployed[name]));
+      if (book.stakeTable === known || immutables.get(name) !== undefined) return undefined;
       return `${address} is not the ${name} of this version of Crema`;
     }),
   );
@@ -67,19 +73,34 @@ export async function requireGenuineContracts(
       return found.toLowerCase() === expected ? undefined : `${what} is ${found}, not ${expected}`;
     }),
   );
-  if (book.stakeTable === known || (await isStakeTable(provider, book, genuine.stakeTableCreation))) return;
-  throw new ForeignContractsError([
-    `found no transaction since block ${String(book.deployedAtBlock)} that created ${book.stakeTable} with this version's code`,
-  ]);
+  if (book.stakeTable === known) return "genuine";
+  const valueOf = (name: string): bigint => immutables.get("StakeTable")?.get(name) ?? 0n;
+  const origin = await originOfStakeTable(provider, book, genuine.stakeTableCreation, Number(valueOf("LAUNCHED_AT")));
+  if (origin === "genuine") return origin;
+  if (origin === "foreign") {
+    throw new ForeignContractsError([
+      `found no transaction since block ${String(book.deployedAtBlock)} that created ${book.stakeTable} with this version's code`,
+    ]);
+  }
+  const problem = impossibleSetting(valueOf) ?? (await shortfallOf(provider, book, valueOf));
+  if (problem !== undefined) throw new ForeignContractsError([problem]);
+  return origin;
+}
+
+/** Repeats what the constructor of `StakeTable` guarantees. A large reward, for example, would pay a reporter from the pools. */
+function impossibleSetting(valueOf: (name: string) => bigint): string | undefined {
+  const rules = [
+    ["REPORTER_REWARD", valueOf("REPORTER_REWARD") === valueOf("BOND") / 4n],
+    ["LAUNCH_PENALTY", valueOf("LAUNCH_PENALTY") <= WAD],
+    ...["UNBONDING", "MIN_SEAT_STAKE", "RAMP_DURATION"].map((name) => [name, valueOf(name) > 0n] as const),
+  ] as const;
+  const broken = rules.find(([, holds]) => !holds);
+  return (
+    broken && `Crema's constructor cannot have set the stake table's ${broken[0]} to ${String(valueOf(broken[0]))}`
+  );
 }
 
 async function requireNoProblems(checks: readonly Promise<string | undefined>[]): Promise<void> {
   const problems = (await Promise.all(checks)).filter((problem) => problem !== undefined);
   if (problems.length > 0) throw new ForeignContractsError(problems);
-}
-
-function isCode(code: string, { length, immutables, bytes, hash }: DeployedCode): boolean {
-  const found = getBytes(code);
-  for (const place of immutables) found.fill(0, place.start, place.start + place.length);
-  return found.length === length && keccak256(found.subarray(0, bytes)) === hash;
 }

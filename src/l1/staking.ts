@@ -1,31 +1,33 @@
-import { Interface, toBeHex, zeroPadValue, type Log, type LogDescription, type Provider } from "ethers";
+import { Interface, toBeHex, type Provider } from "ethers";
 
 import { systemClock } from "../runtime/clock.ts";
 import type { AddressBook } from "./addressBook.ts";
+import { atOneBlock } from "./atOneBlock.ts";
 import type { DevelopmentToken, StakeTable } from "./contracts.ts";
-import { isRangeTooLarge } from "./l1Logs.ts";
+import { immutablesOf, type DeployedCode } from "./deployedCode.ts";
+import { holdingsReader, numbersFrom, readTicket } from "./holdings.ts";
+import { L1DataError } from "./l1Errors.ts";
+import { DROPPED, readPastEvents, type Gap } from "./pastEvents.ts";
 import { normalizeName, readProfile } from "./profile.ts";
-import { mapInBatches, inRanges, RangeSize } from "./ranges.ts";
-import { BASIS_POINTS, isOpen, yieldsOf, type Yields } from "./stakeRules.ts";
+import { mapInBatches } from "./ranges.ts";
+import { isOpen, yieldsOf, type Yields } from "./stakeRules.ts";
+import { partOf, readRecord, type ValidatorRecord } from "./validatorRecord.ts";
 
 /**
  * Reads stake from Ethereum, for the page and for the commands. Times are in milliseconds, amounts in the token's smallest unit.
+ * Whatever the contracts' state can tell is read from it, because endpoints drop old events.
  */
 
 /** Only the oldest validators are listed. */
-const VALIDATORS_MAX = 1_000;
+export const VALIDATORS_MAX = 1_000;
 /** The number of validators read per call. */
 const LISTED_MAX = 100;
 /** Shares that nobody owns, see `StakeTable`. */
 const VIRTUAL_SHARES = 1_000n;
-/** Blocks between the two readings of the highest penalty. L1 nodes keep the state of at least this many. */
+/** Blocks between two readings of the highest penalty. Most L1 nodes keep the state of this many. */
 const RAMP_BLOCKS = 100;
 const YIELDS_MS = 10 * 60_000;
 const NAMES_MS = 60_000;
-/** Events in this many recent blocks are reread, because a reorg may still replace them. */
-const SETTLED_BLOCKS = 64;
-/** An account may have shares or tickets after these events. Operators get shares as commission. */
-const OWNED = ["ValidatorRegistered", "OperatorChanged", "Delegated", "Undelegated"];
 const MONTH_BLOCKS = 30 * 7_200;
 /** The contract `Leases` emits this event once a day. */
 export const PAID = new Interface([
@@ -82,8 +84,8 @@ export interface Delegation {
   readonly id: number;
   readonly shares: bigint;
   readonly worth: bigint;
-  /** How much the stake has grown, including what was withdrawn. */
-  readonly rewards: bigint;
+  /** How much the stake has grown, including what was withdrawn. Undefined if events are missing. */
+  readonly rewards: bigint | undefined;
 }
 
 export interface Ticket {
@@ -95,27 +97,45 @@ export interface Ticket {
   readonly unlockAtMs: number;
 }
 
-export interface Holdings {
+export interface Funds {
   readonly balance: bigint;
   /** The stake table's allowance. */
   readonly approved: bigint;
+}
+
+/** What an account owns at one block. */
+export interface Holdings extends Funds {
   readonly ether: bigint;
   readonly delegations: readonly Delegation[];
-  /** Total rewards from all validators, including former ones. */
-  readonly rewards: bigint;
+  /** Total rewards from all validators, including former ones. Undefined if events are missing. */
+  readonly rewards: bigint | undefined;
   readonly tickets: readonly Ticket[];
+  /** The validators of the delegations and tickets. */
+  readonly validators: readonly Validator[];
+  /** Why the rewards are unknown. */
+  readonly gap: Gap | undefined;
+  /** Where the account may own more than is listed, such as `tickets 1 to 500`. Only set together with `gap`. */
+  readonly unsearched: string | undefined;
+}
+
+export interface YieldEstimate {
+  /** Undefined before the second payout, or if events are missing. */
+  readonly yields: Yields | undefined;
+  readonly gap: Gap | undefined;
 }
 
 export interface StakeSource {
   readonly network: Pick<AddressBook, "stakeTable" | "leases" | "deployedAtBlock">;
   readonly contracts: { readonly stakeTable: StakeTable; readonly token: DevelopmentToken };
   readonly provider: Provider;
+  /** This version's stake table. With it, the terms need no older state. */
+  readonly stakeTableCode?: DeployedCode;
 }
 
-export function staking({ network, contracts, provider }: StakeSource) {
-  const { stakeTable, token } = contracts;
-  const topicOf = (event: string): string => stakeTable.interface.getEvent(event)?.topicHash ?? "";
-  const histories = new Map<string, History>();
+export function staking(source: StakeSource) {
+  const { network, provider, stakeTableCode } = source;
+  const { stakeTable, token } = source.contracts;
+  const ownedBy = holdingsReader(source);
   const fixed = cached(Infinity, () =>
     Promise.all([
       token.symbol(),
@@ -127,11 +147,11 @@ export function staking({ network, contracts, provider }: StakeSource) {
   );
 
   /** Leaves out ids that do not exist. */
-  async function listed(ids: readonly number[]): Promise<readonly Listed[]> {
-    const pages = Array.from({ length: Math.ceil(ids.length / LISTED_MAX) }, (_, index) =>
-      stakeTable.list(ids.slice(index * LISTED_MAX, (index + 1) * LISTED_MAX)),
+  async function listed(ids: readonly number[], blockTag: number | "latest"): Promise<readonly Validator[]> {
+    const pages = await mapInBatches(numbersFrom(0, Math.ceil(ids.length / LISTED_MAX) - 1), (index) =>
+      stakeTable.list(ids.slice(index * LISTED_MAX, (index + 1) * LISTED_MAX), { blockTag }),
     );
-    const found = (await Promise.all(pages)).flat();
+    const found = pages.flat();
     return ids.flatMap((id, index) => {
       const listing = found[index];
       return listing === undefined || BigInt(listing.validator.keyHash) === 0n ? [] : validatorOf(id, listing);
@@ -139,8 +159,10 @@ export function staking({ network, contracts, provider }: StakeSource) {
   }
 
   async function validators(): Promise<readonly Validator[]> {
-    const count = Math.min(VALIDATORS_MAX, Number(await stakeTable.validatorCount()));
-    const found = await listed(Array.from({ length: count }, (_, index) => index + 1));
+    const found = await atOneBlock(provider, async (blockTag) => {
+      const count = Math.min(VALIDATORS_MAX, Number(await stakeTable.validatorCount({ blockTag })));
+      return listed(numbersFrom(1, count), blockTag);
+    });
     // `Map.groupBy` is missing in Node 20.
     const alike = new Map<string, readonly number[]>();
     for (const { id, name } of found.filter(isOpen)) {
@@ -152,69 +174,113 @@ export function staking({ network, contracts, provider }: StakeSource) {
     });
   }
 
-  async function validator(id: number): Promise<Validator | undefined> {
-    const [found] = await listed([id]);
-    return found && { ...found, namesakes: [] };
-  }
-
-  /** Undefined if the ticket was paid, or never existed. */
-  async function ticket(number: bigint): Promise<Ticket | undefined> {
-    const { owner, amount, id, openedAt, unlockAt } = await stakeTable.ticket(number);
-    if (BigInt(owner) === 0n) return undefined;
-    const times = { openedAtMs: Number(openedAt) * 1_000, unlockAtMs: Number(unlockAt) * 1_000 };
-    return { number, owner, amount, id: Number(id), ...times };
-  }
-
   /** The penalty cap is the same for all validators, so this queries the unused id 0. */
-  async function highestAt(blockTag: number): Promise<Highest> {
+  async function highestAt(blockTag: number): Promise<Highest | undefined> {
     const [block, [, penalty]] = await Promise.all([provider.getBlock(blockTag), stakeTable.penalty(0, { blockTag })]);
-    return { atMs: Number(block?.timestamp) * 1_000, penalty };
+    return block === null ? undefined : { atMs: block.timestamp * 1_000, penalty };
   }
 
-  async function logs(
-    topics: (string | string[] | null)[],
-    from: number,
-    to: number,
-    address: string = network.stakeTable,
-  ): Promise<readonly Log[]> {
-    const all: Log[] = [];
-    const read = (fromBlock: bigint, toBlock: bigint): Promise<Log[]> =>
-      provider.getLogs({ address, topics, fromBlock, toBlock });
-    const pages = inRanges({ from: BigInt(from), to: BigInt(to), size: new RangeSize(), read, isRangeTooLarge });
-    for await (const { found } of pages) all.push(...found);
-    return all;
+  /** The penalty cap at the launch. It has no getter, so it is read from the code. Undefined for another version's code. */
+  const highestAtLaunch = cached(Infinity, async (): Promise<Highest | undefined> => {
+    const values = stakeTableCode && immutablesOf(await provider.getCode(network.stakeTable), stakeTableCode);
+    const [launchedAt, penalty] = [values?.get("LAUNCHED_AT"), values?.get("LAUNCH_PENALTY")];
+    return launchedAt === undefined || penalty === undefined
+      ? undefined
+      : { atMs: Number(launchedAt) * 1_000, penalty };
+  });
+
+  /** An earlier sample of the penalty cap. Without one, users are told that they can lose everything. */
+  async function highestBefore(number: number): Promise<Highest | undefined> {
+    const sample = (blockTag: number): Promise<Highest | undefined> => highestAt(blockTag).catch(() => undefined);
+    return (
+      (await highestAtLaunch()) ??
+      (await sample(Math.max(number - RAMP_BLOCKS, network.deployedAtBlock + 2))) ??
+      // A node that has just started from a snapshot has no older states yet.
+      sample(number - 1)
+    );
   }
 
-  /** All events that can give an account shares or tickets. */
-  async function historyOf(owner: string): Promise<readonly Log[]> {
-    const known = histories.get(owner) ?? { next: network.deployedAtBlock, logs: [] };
-    const newest = await provider.getBlockNumber();
-    const account = zeroPadValue(owner, 32);
-    const fresh = await Promise.all([
-      logs([OWNED.map(topicOf), null, account], known.next, newest),
-      logs([topicOf("TicketTransferred"), null, null, account], known.next, newest),
-    ]);
-    const all = [...known.logs, ...fresh.flat()];
-    const next = Math.max(known.next, newest - SETTLED_BLOCKS);
-    histories.set(owner, { next, logs: all.filter(({ blockNumber }) => blockNumber < next) });
-    return all;
+  /**
+   * Checks that the endpoint has the events of all payouts since a block. The state tells which block created each committee,
+   * so this asks for the event of the last one before that block. There are no payouts before the first committee.
+   */
+  async function gapSince(from: number): Promise<Gap | undefined> {
+    const createdAt = async (id: number): Promise<number> => Number((await stakeTable.committee(id)).createdBlock);
+    let [id, last] = [1, Number(await stakeTable.committeeCount())];
+    if (last === 0) return undefined;
+    while (id < last) {
+      const middle = Math.ceil((id + last) / 2);
+      if ((await createdAt(middle)) <= from) id = middle;
+      else last = middle - 1;
+    }
+    const block = await createdAt(id);
+    const topics = [stakeTable.interface.getEvent("CommitteeCreated")?.topicHash ?? "", toBeHex(id, 32)];
+    const { logs, gap } = await readPastEvents(provider, {
+      address: network.stakeTable,
+      topics,
+      from: block,
+      to: block,
+    });
+    return gap ?? (logs.length > 0 ? undefined : DROPPED);
   }
 
-  async function yields(): Promise<Yields | undefined> {
-    const newest = await provider.getBlockNumber();
-    const from = Math.max(network.deployedAtBlock, newest - MONTH_BLOCKS);
-    const paid = await logs([PAID.getEvent("CommitteePaid")?.topicHash ?? ""], from, newest, network.leases);
-    const payouts = paid.map((log) => {
+  async function yields(): Promise<YieldEstimate> {
+    const to = await provider.getBlockNumber();
+    const from = Math.max(network.deployedAtBlock, to - MONTH_BLOCKS);
+    const missing = await gapSince(from);
+    if (missing !== undefined) return { yields: undefined, gap: missing };
+    const topics = [PAID.getEvent("CommitteePaid")?.topicHash ?? ""];
+    const { logs, gap } = await readPastEvents(provider, { address: network.leases, topics, from, to });
+    if (gap !== undefined) return { yields: undefined, gap };
+    const payouts = logs.map((log) => {
       const { day, paid: amount } = PAID.parseLog(log)?.args.toObject() ?? {};
       return { day: Number(day), amount: BigInt(String(amount)) };
     });
-    return yieldsOf(payouts, await validators());
+    return { yields: yieldsOf(payouts, await validators()), gap: undefined };
+  }
+
+  async function funds(owner: string, blockTag: number | "latest" = "latest"): Promise<Funds> {
+    const [balance, approved] = await Promise.all([
+      token.balanceOf(owner, { blockTag }),
+      token.allowance(owner, network.stakeTable, { blockTag }),
+    ]);
+    return { balance, approved };
+  }
+
+  async function holdingsAt(owner: string, blockTag: number): Promise<Holdings> {
+    const [{ shares: held, tickets, paidIn, gap, unsearched }, { balance, approved }, ether] = await Promise.all([
+      ownedBy(owner, blockTag),
+      funds(owner, blockTag),
+      provider.getBalance(owner, blockTag),
+    ]);
+    const involved = await listed([...new Set([...held.keys(), ...tickets.map(({ id }) => id)])], blockTag);
+    const delegations = involved.map(({ id, stake, shares: total }): Delegation => {
+      const shares = held.get(id) ?? 0n;
+      const worth = worthOf(shares, stake, total);
+      return { id, shares, worth, rewards: paidIn && worth - (paidIn.get(id) ?? 0n) };
+    });
+    return {
+      balance,
+      approved,
+      ether,
+      tickets,
+      delegations: delegations.filter(({ shares }) => shares > 0n),
+      rewards: paidIn && delegations.reduce((sum, { rewards = 0n }) => sum + rewards, 0n),
+      validators: involved,
+      gap,
+      unsearched,
+    };
   }
 
   return {
     validators,
-    validator,
-    ticket,
+    listed,
+    funds,
+    validator: async (id: number): Promise<Validator | undefined> => (await listed([id], "latest"))[0],
+    /** The number of validators that `validators` leaves out. */
+    unlisted: async (): Promise<number> => Math.max(0, Number(await stakeTable.validatorCount()) - VALIDATORS_MAX),
+    /** Undefined if the ticket was paid, or never existed. */
+    ticket: (number: bigint): Promise<Ticket | undefined> => readTicket(source, number, "latest"),
     yields: cached(YIELDS_MS, yields),
 
     /** Names of the validators that have one, by id. */
@@ -223,32 +289,16 @@ export function staking({ network, contracts, provider }: StakeSource) {
       return Object.fromEntries(named.map(({ id, name }) => [id, name]));
     }),
 
-    /** The history of a validator, the newest event first. */
-    record: async (id: number): Promise<readonly ValidatorEvent[]> => {
-      const topics = [RECORDED.map(topicOf), toBeHex(id, 32)];
-      const found = (await logs(topics, network.deployedAtBlock, await provider.getBlockNumber())).slice(-DEEDS_MAX);
-      const blocks = await Promise.all(
-        [...new Set(found.map(({ blockNumber }) => blockNumber))].map((at) => provider.getBlock(at)),
-      );
-      const [registration] = found;
-      return found.toReversed().flatMap((log) => {
-        // The first key is part of the registration.
-        if (log !== registration && log.transactionHash === registration?.transactionHash) return [];
-        const event = stakeTable.interface.parseLog(log);
-        const seconds = blocks.find((block) => block?.number === log.blockNumber)?.timestamp;
-        return event === null || seconds === undefined ? [] : deedOf(event, seconds * 1_000);
-      });
-    },
+    record: (id: number): Promise<ValidatorRecord> =>
+      atOneBlock(provider, (blockTag) => readRecord(source, id, blockTag)),
 
     terms: async (): Promise<Terms> => {
-      const newest = await provider.getBlock("latest");
-      const number = newest?.number ?? 0;
-      const [[symbol, unbonding, rotation, bond, minSeatStake], now, before] = await Promise.all([
+      const [[symbol, unbonding, rotation, bond, minSeatStake], [before, now]] = await Promise.all([
         fixed(),
-        highestAt(number),
-        // A node that has just started from a snapshot has no older states yet.
-        highestAt(Math.max(number - RAMP_BLOCKS, network.deployedAtBlock + 2)).catch(() => highestAt(number - 1)),
+        atOneBlock(provider, (blockTag) => Promise.all([highestBefore(blockTag), highestAt(blockTag)])),
       ]);
+      if (now === undefined)
+        throw new L1DataError("the Ethereum endpoint does not have its own newest block: try again");
       const aheadMs = now.atMs - systemClock.wallMs();
       return {
         symbol,
@@ -258,55 +308,18 @@ export function staking({ network, contracts, provider }: StakeSource) {
         rotationMs: Number(rotation) * 1_000,
         // Ethereum's newest block is always a few seconds old.
         aheadMs: Math.abs(aheadMs) < 60_000 ? 0 : aheadMs,
-        ramp: [before, now],
+        ramp: [before ?? now, now],
       };
     },
 
-    holdings: async (owner: string): Promise<Holdings> => {
-      const [history, balance, approved, ether] = await Promise.all([
-        historyOf(owner),
-        token.balanceOf(owner),
-        token.allowance(owner, network.stakeTable),
-        provider.getBalance(owner),
-      ]);
-      const paidIn = new Map<number, bigint>();
-      const numbers = new Set<bigint>();
-      for (const log of history) {
-        const event = stakeTable.interface.parseLog(log);
-        const valueOf = (name: string): bigint => BigInt(String(event?.args.getValue(name)));
-        if (event?.name === "Undelegated" || event?.name === "TicketTransferred") numbers.add(valueOf("ticket"));
-        if (event?.name === "TicketTransferred") continue;
-        const id = Number(valueOf("id"));
-        const before = paidIn.get(id) ?? 0n;
-        if (event?.name === "Delegated") paidIn.set(id, before + valueOf("amount"));
-        else if (event?.name === "Undelegated") paidIn.set(id, before - valueOf("amount"));
-        else paidIn.set(id, before);
-      }
-      const delegations = await Promise.all(
-        (await listed([...paidIn.keys()])).map(async ({ id, stake: assets, shares: total }): Promise<Delegation> => {
-          const shares = await stakeTable.sharesOf(owner, id);
-          const worth = worthOf(shares, assets, total);
-          return { id, shares, worth, rewards: worth - (paidIn.get(id) ?? 0n) };
-        }),
-      );
-      const tickets = (await mapInBatches([...numbers], ticket)).flatMap((found) => found ?? []);
-      return {
-        balance,
-        approved,
-        ether,
-        tickets: tickets.filter((each) => each.owner.toLowerCase() === owner.toLowerCase()),
-        delegations: delegations.filter(({ shares }) => shares > 0n),
-        rewards: delegations.reduce((sum, each) => sum + each.rewards, 0n),
-      };
-    },
+    holdings: (owner: string): Promise<Holdings> => atOneBlock(provider, (blockTag) => holdingsAt(owner, blockTag)),
   };
 }
 
-type Listed = Omit<Validator, "namesakes">;
 /** One entry in the result of `StakeTable.list`. */
 type Listing = Awaited<ReturnType<StakeTable["list"]>>[number];
 
-function validatorOf(id: number, { validator, own, penalty, highestPenalty }: Listing): Listed {
+function validatorOf(id: number, { validator, own, penalty, highestPenalty }: Listing): Validator {
   const { exitedAt, slashedAt, commission, nextCommission, nextCommissionAt } = validator;
   const now = BigInt(Math.floor(systemClock.wallMs() / 1_000));
   const isChanging = now < nextCommissionAt;
@@ -317,6 +330,7 @@ function validatorOf(id: number, { validator, own, penalty, highestPenalty }: Li
     penalty,
     penaltyWorstCase: highestPenalty,
     ...readProfile(validator),
+    namesakes: [],
     operator: validator.operator,
     stake: validator.assets,
     shares: validator.shares,
@@ -327,59 +341,6 @@ function validatorOf(id: number, { validator, own, penalty, highestPenalty }: Li
     slashedAtMs: slashedAt === 0n ? undefined : Number(slashedAt) * 1_000,
     isSettled: validator.settled,
   };
-}
-
-const partOf = (points: bigint): number => Number(points) / Number(BASIS_POINTS);
-
-/** An event in the history of a validator. */
-export type ValidatorEvent = { readonly atMs: number } & (
-  | { readonly kind: "registered" | "operator" | "exited" | "slashed" | "key" }
-  | { readonly kind: "commission"; readonly commission: number; readonly fromMs: number }
-  | { readonly kind: "name"; readonly name: string }
-  | { readonly kind: "settled"; readonly penalty: bigint }
-);
-
-const DEEDS_MAX = 20;
-const RECORDED = [
-  "ValidatorRegistered",
-  "OperatorChanged",
-  "ValidatorExited",
-  "ValidatorSlashed",
-  "ValidatorSettled",
-  "KeyChanged",
-  "CommissionChanged",
-  "ProfileChanged",
-];
-
-function deedOf({ name, args }: LogDescription, atMs: number): ValidatorEvent | [] {
-  const valueOf = (argument: string): bigint => BigInt(String(args.getValue(argument)));
-  switch (name) {
-    case "ValidatorRegistered":
-      return { atMs, kind: "registered" };
-    case "OperatorChanged":
-      return { atMs, kind: "operator" };
-    case "ValidatorExited":
-      return { atMs, kind: "exited" };
-    case "ValidatorSlashed":
-      return { atMs, kind: "slashed" };
-    case "ValidatorSettled":
-      return { atMs, kind: "settled", penalty: valueOf("penalty") };
-    case "KeyChanged":
-      return { atMs, kind: "key" };
-    case "CommissionChanged":
-      return {
-        atMs,
-        kind: "commission",
-        commission: partOf(valueOf("commission")),
-        fromMs: Number(valueOf("effectiveAt")) * 1_000,
-      };
-    case "ProfileChanged": {
-      const [called, website] = ["name", "website"].map((argument) => String(args.getValue(argument)));
-      return { atMs, kind: "name", name: readProfile({ name: called ?? "", website: website ?? "" }).name };
-    }
-    default:
-      return [];
-  }
 }
 
 /** Caches the result of `ask` for `forMs`. */
@@ -394,12 +355,6 @@ function cached<T>(forMs: number, ask: () => Promise<T>): () => Promise<T> {
     });
     return answer;
   };
-}
-
-interface History {
-  /** The first block whose events are not cached yet. */
-  readonly next: number;
-  readonly logs: readonly Log[];
 }
 
 /** Like `StakeTable.toAssets`. */

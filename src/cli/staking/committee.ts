@@ -1,5 +1,6 @@
 import type { Command } from "commander";
 
+import { atOneBlock } from "../../l1/atOneBlock.ts";
 import { MEMBER_BYTES } from "../../protocol/Committee.ts";
 import { iso, penalty, when } from "../format.ts";
 import { columns, report, table } from "../report.ts";
@@ -73,7 +74,8 @@ async function settle(account: Account, { validator: id }: AccountOptions & { va
 async function seats(options: L1Options): Promise<void> {
   await withL1(options, async (l1) => {
     const { token } = l1;
-    const { committee, nextMs, isDue, taken } = await busy("Reading the seats", readSeats(l1), options);
+    const reading = atOneBlock(l1.client.provider, (blockTag) => readSeats(l1, blockTag));
+    const { committee, nextMs, isDue, taken } = await busy("Reading the seats", reading, options);
     const facts = table([
       ["newest committee", committee === 0 ? "none yet" : String(committee)],
       ["next one due", isDue ? "now" : when(nextMs)],
@@ -90,10 +92,14 @@ async function seats(options: L1Options): Promise<void> {
   });
 }
 
-async function readSeats({ table: contract, client, stakes }: Readable) {
-  const asked = [contract.seats(), contract.committeeCount(), contract.nextRotationAt(), client.latestBlock()] as const;
-  const [all, committee, next, { timestamp }] = await Promise.all(asked);
-  const pools = new Map((await stakes.validators()).map(({ id, stake }) => [id, stake]));
+async function readSeats({ table: contract, client, stakes }: Readable, blockTag: number) {
+  const [all, committee, next, { timestamp }] = await Promise.all([
+    contract.seats({ blockTag }),
+    contract.committeeCount({ blockTag }),
+    contract.nextRotationAt({ blockTag }),
+    client.latestBlock(),
+  ]);
+  const pools = new Map((await stakes.listed([...all].map(Number), blockTag)).map(({ id, stake }) => [id, stake]));
   // Copy the ethers `Result` first, because its `flatMap` does not allow empty results.
   const taken = [...all].flatMap((id, seat) =>
     id === 0n ? [] : [{ seat, validator: Number(id), stake: pools.get(Number(id)) ?? 0n }],

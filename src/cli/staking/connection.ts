@@ -5,7 +5,7 @@ import type { Hex } from "../../codec/hex.ts";
 import { readAddressBook, type AddressBook } from "../../l1/addressBook.ts";
 import { genuineCode } from "../../l1/contractCode.ts";
 import { developmentTokenAt, stakeTableAt, type DevelopmentToken, type StakeTable } from "../../l1/contracts.ts";
-import { requireGenuineContracts } from "../../l1/genuineContracts.ts";
+import { CREATION_UNKNOWN, requireGenuineContracts } from "../../l1/genuineContracts.ts";
 import type { L1Client } from "../../l1/l1Client.ts";
 import { staking } from "../../l1/staking.ts";
 import { connectTo, openWallet } from "../account.ts";
@@ -93,10 +93,12 @@ export async function withAccount<T>(options: AccountOptions, work: (account: Ac
       throw new OptionError(`the stake table of ${options.addressBook} is ${book.stakeTable}, not ${stakeTable}`);
     }
     const checking = requireGenuineContracts(client.provider, book, genuineCode(), stakeTable);
-    await busy("Checking the contracts", checking, options);
+    const isUnknown = (await busy("Checking the contracts", checking, options)) === "unknown";
+    const doubt = isUnknown ? `${CREATION_UNKNOWN} To confirm the address, pass it as --stake-table.` : undefined;
+    if (doubt !== undefined) printNotice(`warning: stake table ${book.stakeTable}: ${doubt}`);
     const contracts = await contractsOf(options, client, book);
     if (key !== undefined) return work({ ...contracts, signer: key.connect(client.provider), address: key.address });
-    return withBrowserWallet(options, contracts, work);
+    return withBrowserWallet(options, contracts, doubt, work);
   });
 }
 
@@ -110,6 +112,7 @@ function openKey({ accountKeyFile, accountPasswordFile }: AccountOptions): Promi
 async function withBrowserWallet<T>(
   { l1Url }: AccountOptions,
   contracts: Readable,
+  doubt: string | undefined,
   work: (account: Account) => Promise<T>,
 ): Promise<T> {
   // Imported lazily, because most commands do not need the wallet server.
@@ -119,7 +122,7 @@ async function withBrowserWallet<T>(
   const signer = await openBrowserWallet({ chainId, provider: client.provider, l1Url, say: printNotice });
   try {
     const explain: BrowserWallet["explain"] = (title, terms) => {
-      signer.explain(title, terms);
+      signer.explain(title, doubt === undefined ? terms : [...terms, ["not checked", doubt]]);
     };
     return await work({ ...contracts, signer, address: await signer.getAddress(), explain });
   } finally {
@@ -146,7 +149,8 @@ async function contractsOf(options: L1Options, client: L1Client, book: AddressBo
   try {
     const asked = [erc20.symbol(), table.UNBONDING()] as const;
     const [symbol] = await busy("Querying Ethereum", Promise.all(asked), options);
-    const stakes = staking({ network: book, contracts: { stakeTable: table, token: erc20 }, provider });
+    const stakeTableCode = genuineCode().deployed.StakeTable;
+    const stakes = staking({ network: book, contracts: { stakeTable: table, token: erc20 }, provider, stakeTableCode });
     return { client, book, table, erc20, stakes, token: createToken(symbol) };
   } catch (error) {
     if (!isError(error, "BAD_DATA") && !isError(error, "CALL_EXCEPTION")) throw error;

@@ -2,20 +2,23 @@ import { formatEther, getAddress } from "ethers";
 
 import { dueOf } from "../../l1/stakeRules.ts";
 import { ether, iso, when, type Token } from "../format.ts";
-import { report, table } from "../report.ts";
+import { table } from "../report.ts";
 import { busy } from "../terminal.ts";
 import { withL1, type L1Options, type Readable } from "./connection.ts";
 import { nameOf, now, payoutOf, slashOf } from "./terms.ts";
+import { reportWithWarnings } from "./warnings.ts";
 
 /** A billionth of the stake. */
 const DUST_DIVISOR = 1_000_000_000n;
+const EXIT_INCOMPLETE = 1;
 
 /** `crema stake show`. */
 export async function showStake(options: L1Options & { readonly owner: string }): Promise<void> {
   const owner = getAddress(options.owner);
   await withL1(options, async (l1) => {
     const { token } = l1;
-    const { balance, wei, stakes, tickets } = await busy("Reading the staking history", read(l1, owner), options);
+    const found = await busy("Reading the account's stake", read(l1, owner), options);
+    const { balance, wei, stakes, tickets, gap, unsearched } = found;
     const rows: (readonly [string, string])[] = [
       ["account", `${owner}, with ${token.show(balance)} and ${ether(wei)}`],
       ...stakes.map(({ validator, name, amount, rewards, slash }): [string, string] => [
@@ -32,8 +35,14 @@ export async function showStake(options: L1Options & { readonly owner: string })
           : `${token.show(amount)} from validator ${String(validator)}, ${isReady ? "payable now" : `payable from ${when(fromMs)}`}`,
       ]),
     ];
-    if (stakes.length === 0 && tickets.length === 0) rows.push(["stake", "none"]);
-    report(options, {
+    const warnings = gap === undefined || stakes.length === 0 ? [] : [`rewards are unknown, because ${gap}`];
+    if (gap !== undefined && unsearched !== undefined) {
+      rows.push(["INCOMPLETE", `${unsearched} were not searched`]);
+      warnings.push(`the account may own more: ${unsearched} were not searched, because ${gap}`);
+      // A script must not take this list for the whole.
+      process.exitCode = EXIT_INCOMPLETE;
+    } else if (stakes.length === 0 && tickets.length === 0) rows.push(["stake", "none"]);
+    const result = {
       text: table(rows),
       value: {
         owner,
@@ -42,7 +51,7 @@ export async function showStake(options: L1Options & { readonly owner: string })
         stakes: stakes.map(({ amount, rewards, slash = null, ...stake }) => ({
           ...stake,
           amount: token.plain(amount),
-          rewards: token.plain(rewards),
+          rewards: rewards === undefined ? null : token.plain(rewards),
           slash,
         })),
         tickets: tickets.map(({ amount, least, fromMs, isOpen, slash = null, ...ticket }) => ({
@@ -54,23 +63,24 @@ export async function showStake(options: L1Options & { readonly owner: string })
           isFinal: !isOpen,
         })),
       },
-    });
+    };
+    reportWithWarnings(options, result, warnings);
   });
 }
 
 /** Ignores tiny differences, because shares are rounded down. */
-function gainOf(amount: bigint, rewards: bigint, token: Token): string {
+function gainOf(amount: bigint, rewards: bigint | undefined, token: Token): string {
+  if (rewards === undefined) return ", including any rewards, whose amount is unknown";
   return rewards * DUST_DIVISOR > amount ? `, of which ${token.show(rewards)} are rewards` : "";
 }
 
 async function read({ stakes: source }: Readable, owner: string) {
-  const [holdings, terms, validators] = await Promise.all([
-    source.holdings(owner),
-    source.terms(),
-    source.validators(),
-  ]);
+  const [holdings, terms] = await Promise.all([source.holdings(owner), source.terms()]);
+  const { validators, gap, unsearched } = holdings;
   const of = (id: number) => validators.find((validator) => validator.id === id);
   return {
+    gap,
+    unsearched,
     balance: holdings.balance,
     wei: holdings.ether,
     stakes: holdings.delegations.map(({ id, worth, rewards }) => {

@@ -1,16 +1,22 @@
+import { atOneBlock } from "../../l1/atOneBlock.ts";
 import { isOpen, type Yields } from "../../l1/stakeRules.ts";
-import type { Terms, Validator } from "../../l1/staking.ts";
+import { VALIDATORS_MAX, type Terms, type Validator, type YieldEstimate } from "../../l1/staking.ts";
 import { systemClock } from "../../runtime/clock.ts";
 import { aborted, timeLimit } from "../../runtime/timeLimit.ts";
 import { iso, penalty, percent, when, type Token } from "../format.ts";
 import { OptionError } from "../options.ts";
-import { columns, report, table } from "../report.ts";
+import { columns, table } from "../report.ts";
 import { busy } from "../terminal.ts";
 import { withL1, type L1Options, type Readable } from "./connection.ts";
-import { commissionOf, validatorWithTerms, slashOf } from "./terms.ts";
+import { commissionOf, slashOf } from "./terms.ts";
+import { reportWithWarnings } from "./warnings.ts";
 
 /** Some endpoints take minutes to list a month of payments. After this timeout, the list is shown without yields. */
 const YIELDS_MS = 20_000;
+const TOO_SLOW: YieldEstimate = {
+  yields: undefined,
+  gap: "the Ethereum endpoint takes too long to list a month of events: use a faster one",
+};
 
 type Order = (yields: Yields) => (validator: Validator) => number;
 
@@ -29,13 +35,14 @@ export async function listValidators(options: L1Options & { readonly sort: strin
   if (order === undefined) throw new OptionError(`--sort must be one of ${ORDERS.join(", ")}`);
   await withL1(options, async (l1) => {
     const { stakes, token } = l1;
-    const asked = Promise.all([stakes.validators(), stakes.terms(), yieldsOf(l1)]);
-    const [validators, terms, yields] = await busy("Reading all validators", asked, options);
+    const asked = Promise.all([stakes.validators(), stakes.terms(), yieldsOf(l1), stakes.unlisted()]);
+    const [validators, terms, estimate, unlisted] = await busy("Reading all validators", asked, options);
+    const { yields } = estimate;
     const rank = order(yields ?? {});
     const sorted = validators.toSorted(
       (a, b) => Number(isOpen(b)) - Number(isOpen(a)) || rank(b) - rank(a) || a.id - b.id,
     );
-    report(options, {
+    const result = {
       text:
         sorted.length === 0
           ? "There are no validators yet."
@@ -47,24 +54,31 @@ export async function listValidators(options: L1Options & { readonly sort: strin
                 token.show(each.stake),
                 token.show(each.own),
                 commissionOf(each),
-                yieldText(each, yields),
+                yieldText(each, estimate),
                 stateOf(each),
               ]),
             ),
       value: { validators: sorted.map((each) => valueOf(each, terms, token, yields)) },
-    });
+    };
+    const rest = `only the oldest ${String(VALIDATORS_MAX)} validators are listed: see the other ${String(unlisted)} with \`validator show\``;
+    reportWithWarnings(options, result, [...warningsOf(estimate), ...(unlisted === 0 ? [] : [rest])]);
   });
 }
 
 /** `crema validator show`. */
 export async function showValidator(options: L1Options & { readonly validator: number }): Promise<void> {
   await withL1(options, async (l1) => {
-    const { table: contract, token } = l1;
+    const { table: contract, token, stakes, client } = l1;
     const id = options.validator;
-    const asked = Promise.all([validatorWithTerms(l1, id), yieldsOf(l1), contract.validator(id)]);
-    const [{ validator, terms }, yields, { keyHash, seat }] = await busy("Reading the validator", asked, options);
+    const reading = atOneBlock(client.provider, (blockTag) =>
+      Promise.all([stakes.listed([id], blockTag), contract.validator(id, { blockTag })]),
+    );
+    const asked = Promise.all([reading, stakes.terms(), yieldsOf(l1)]);
+    const [[[validator], { keyHash, seat }], terms, estimate] = await busy("Reading the validator", asked, options);
+    if (validator === undefined) throw new OptionError(`there is no validator ${String(id)}: see \`validator list\``);
+    const { yields } = estimate;
     const slash = slashOf(validator, terms);
-    report(options, {
+    const result = {
       text: table([
         ["validator", String(id)],
         ["name", validator.name === "" ? "none" : validator.name],
@@ -79,7 +93,7 @@ export async function showValidator(options: L1Options & { readonly validator: n
         ["stake", token.show(validator.stake)],
         ["own stake", token.show(validator.own)],
         ["commission", commissionOf(validator)],
-        ["yearly yield", yieldText(validator, yields)],
+        ["yearly yield", yieldText(validator, estimate)],
         ...(slash === undefined
           ? ([
               [
@@ -90,21 +104,26 @@ export async function showValidator(options: L1Options & { readonly validator: n
           : []),
       ]),
       value: { ...valueOf(validator, terms, token, yields), keyHash, seat: seat === 0n ? null : Number(seat) - 1 },
-    });
+    };
+    reportWithWarnings(options, result, warningsOf(estimate));
   });
 }
 
-/** Undefined if the yields are not known, or take too long to read. */
-async function yieldsOf({ stakes }: Readable): Promise<Yields | undefined> {
+async function yieldsOf({ stakes }: Readable): Promise<YieldEstimate> {
   const limit = timeLimit(systemClock, YIELDS_MS, new AbortController().signal);
   try {
-    return await Promise.race([stakes.yields(), aborted(limit.signal).then(() => undefined)]);
+    return await Promise.race([stakes.yields(), aborted(limit.signal).then(() => TOO_SLOW)]);
   } finally {
     limit.end();
   }
 }
 
-function yieldText({ id }: Validator, yields: Yields | undefined): string {
+function warningsOf({ gap }: YieldEstimate): readonly string[] {
+  return gap === undefined ? [] : [`yields are unknown, because ${gap}`];
+}
+
+function yieldText({ id }: Validator, { yields, gap }: YieldEstimate): string {
+  if (gap !== undefined) return "unknown";
   return yields === undefined ? "not known yet" : percent(yields[id] ?? 0);
 }
 
