@@ -1,9 +1,11 @@
 import type { Command } from "commander";
 
-import { displayUrl, requestTo, withoutSecrets } from "../runtime/httpAddress.ts";
+import { readBoundedText } from "../runtime/boundedBody.ts";
+import { displayUrl, requestTo, urlBelow, withoutSecrets } from "../runtime/httpAddress.ts";
 import { print } from "./terminal.ts";
 
 const TIMEOUT_MS = 5_000;
+const BODY_BYTES_MAX = 64 * 1024;
 
 class StatusError extends Error {
   override readonly name = "StatusError";
@@ -26,18 +28,33 @@ export function addStatus(program: Command): void {
 async function readStatus(apiUrl: string): Promise<object> {
   const node = displayUrl(apiUrl);
   let response: Response;
+  let text: string | undefined;
   try {
-    const { url, headers } = requestTo(apiUrl);
-    response = await fetch(new URL("/v1/status", url), { headers, signal: AbortSignal.timeout(TIMEOUT_MS) });
+    const { url, headers } = requestTo(urlBelow(apiUrl, "/v1/status"));
+    response = await fetch(url, { headers, signal: AbortSignal.timeout(TIMEOUT_MS) });
+    if (response.ok) text = await readBoundedText(response, BODY_BYTES_MAX);
+    else await response.body?.cancel();
   } catch (error) {
     const cause = error instanceof Error && error.cause instanceof Error ? error.cause.message : String(error);
     throw new StatusError(`cannot reach a node at ${node}: ${withoutSecrets(cause, apiUrl)}`);
   }
-  const body: unknown = await response.json();
-  if (!response.ok || typeof body !== "object" || body === null) {
-    throw new StatusError(`${node} responded with HTTP ${String(response.status)}`);
+  if (!response.ok) {
+    const hint = response.status === 404 ? ": check the path in --api-url" : "";
+    throw new StatusError(`${node} responded with HTTP ${String(response.status)}${hint}`);
+  }
+  const body = parseJson(text ?? "");
+  if (typeof body !== "object" || body === null || !("height" in body)) {
+    throw new StatusError(`${node} did not respond with the status of a node: check --api-url`);
   }
   return body;
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
 }
 
 function show(value: unknown): string {
