@@ -1,6 +1,7 @@
 import { isError } from "ethers";
 
 import { AssertionError } from "../runtime/assert.ts";
+import { OtherChainError } from "../chain/chainStore.ts";
 import { AddressBookError } from "../l1/addressBook.ts";
 import { ConfigError, EXIT_CONFIG } from "../config/configTable.ts";
 import { ProfileError } from "../l1/profile.ts";
@@ -9,6 +10,8 @@ import { ContinuationError } from "../opstack/chain/continuation.ts";
 import { DraftError } from "../opstack/chain/draft.ts";
 import { SettingsError } from "../opstack/chain/settings.ts";
 import { messageOf } from "../runtime/errors.ts";
+import { mayPass } from "../runtime/mayPass.ts";
+import { SecretFileError } from "../runtime/secretFile.ts";
 import { NetworkFileError } from "../sdk/networkFile.ts";
 import { KeystoreError } from "../signer/keystore.ts";
 import { OptionError } from "./options.ts";
@@ -19,9 +22,13 @@ const EXIT_FAILURE = 1;
 
 /** Prints an error in one sentence, and sets the exit code. Only failed assertions have a stack trace. */
 export function reportFailure(error: unknown): void {
-  process.exitCode = isConfiguration(error) ? EXIT_CONFIG : EXIT_FAILURE;
+  process.exitCode = exitCodeOf(error);
   printNotice(`crema: ${describeError(error)}`);
   if (process.argv.includes("--json")) print(toJson({ error: errorValue(error) }));
+}
+
+export function exitCodeOf(error: unknown): number {
+  return isConfiguration(error) ? EXIT_CONFIG : EXIT_FAILURE;
 }
 
 /**
@@ -47,5 +54,5 @@ export function describeError(error: unknown): string {
 export function isConfiguration(error: unknown): boolean {
   const files = [AddressBookError, RegistrationFileError, KeystoreError, NetworkFileError];
   const kinds = [ConfigError, OptionError, ...files, ProfileError, SettingsError, DraftError, ContinuationError];
-  return kinds.some((kind) => error instanceof kind);
+  return !mayPass(error) && [...kinds, SecretFileError, OtherChainError].some((kind) => error instanceof kind);
 }

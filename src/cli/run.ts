@@ -4,6 +4,7 @@ import type { Command } from "commander";
 
 import { createNode } from "../node/createNode.ts";
 import { NODE_FIELDS, readNodeConfig } from "../node/nodeConfig.ts";
+import { ConfigError } from "../runtime/configError.ts";
 import { addSettings, sourcesOf } from "./options.ts";
 import { runNode } from "./service.ts";
 
@@ -17,7 +18,9 @@ export function addRun(program: Command): void {
 function addNode(command: Command, role: "validator" | "observer"): void {
   addSettings(command, NODE_FIELDS).action(async (options: Record<string, string>) => {
     if (!isBuiltin("node:sqlite")) {
-      throw new Error(`a node requires Node.js 22.13 or newer for its database, but this is ${process.versions.node}`);
+      throw new ConfigError([
+        `a node requires Node.js 22.13 or newer for its database, but this is ${process.versions.node}`,
+      ]);
     }
     const config = readNodeConfig(sourcesOf(options));
     await runNode(config.logLevel, (ports) => createNode(config, role, ports));

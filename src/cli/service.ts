@@ -3,6 +3,7 @@ import { systemClock } from "../runtime/clock.ts";
 import { jsonLogger, type Logger, type LogLevel } from "../runtime/logger.ts";
 import { systemRandom } from "../runtime/random.ts";
 import { aborted } from "../runtime/timeLimit.ts";
+import { exitCodeOf } from "./failure.ts";
 
 /** Runs a program until SIGTERM or SIGINT. The first signal shuts it down gracefully; a second exits immediately. */
 export async function runUntilStopped(
@@ -25,19 +26,19 @@ export async function runUntilStopped(
   process.exit();
 }
 
-/** Runs a node until it is stopped. If the node fails, the exit code is 1. */
+/** Runs a node until it is stopped. If the node fails, the exit code says whether a restart can help. */
 export async function runNode(level: LogLevel, create: (ports: NodePorts) => Node): Promise<void> {
   await runUntilStopped(undefined, level, async (logger, signal) => {
     const fault = Promise.withResolvers<Error>();
     const node = create({ clock: systemClock, random: systemRandom, logger, onFatal: fault.resolve });
-    const started = await Promise.race([node.start(), aborted(signal)]);
+    const started = await Promise.race([node.start(), fault.promise, aborted(signal)]);
     // Startup may be stuck waiting for L1. Exiting now is safe, because a node survives even `kill -9`.
     if (started === undefined) process.exit();
-    logger.info("ready", { ...started });
+    if (!(started instanceof Error)) logger.info("ready", { ...started });
     const error = await Promise.race([fault.promise, aborted(signal)]);
     if (error !== undefined) {
       logger.error("stopping after a fault", { error });
-      process.exitCode = 1;
+      process.exitCode = exitCodeOf(error);
     }
     await node.stop();
   });

@@ -10,6 +10,7 @@ import { openLocalKeys, type LocalKeys } from "../signer/localKeys.ts";
 import { InterchangeError } from "../signer/protectionInterchange.ts";
 import { ProtectionRecordError } from "../signer/recordFiles.ts";
 import { RemoteKeys } from "../signer/remoteKeys.ts";
+import type { Link, LinkEvents } from "../signer/remoteMessages.ts";
 import type { VotingKeys } from "../signer/signer.ts";
 import { connectToSigner, signerAddress, SignerAddressError, type SignerAddress } from "../signer/signerAddress.ts";
 import {
@@ -19,6 +20,7 @@ import {
   type TransportKey,
   type ValidatorKeys,
 } from "../signer/validatorKeys.ts";
+import { FileSystemError } from "../storage/fileSystem.ts";
 import { nodeFileSystem } from "../storage/nodeFileSystem.ts";
 import type { NodeConfig } from "./nodeConfig.ts";
 
@@ -47,6 +49,11 @@ export async function configured<T>(setting: string, reading: Promise<T>): Promi
   try {
     return await reading;
   } catch (error) {
+    // The process that holds the lock may be exiting, so a restart can help.
+    if (error instanceof ProtectionRecordError && error.fault === "locked") throw error;
+    if (error instanceof FileSystemError && error.fault === "denied") {
+      throw new ConfigError([`${setting}: ${error.message}; give the files to the user that runs this program`]);
+    }
     const kinds = [KeystoreError, ProtectionRecordError, InterchangeError, SignerAddressError];
     if (error instanceof Error && kinds.some((kind) => error instanceof kind)) {
       throw new ConfigError([`${setting}: ${error.message}`]);
@@ -76,7 +83,7 @@ export interface KeyPorts {
   readonly domain: Domain & { readonly salt: Hash };
 }
 
-/** The voting keys in `keyDir`. Throws `ConfigError` if a record is in use or belongs to another key. */
+/** The voting keys in `keyDir`. Throws `ConfigError` if a record belongs to another key. */
 export async function openOwnKeys(settings: KeySettings, ports: KeyPorts): Promise<LocalKeys> {
   const { directory, password } = await openDirectory(settings);
   const { clock, logger, bls, domain } = ports;
@@ -84,19 +91,35 @@ export async function openOwnKeys(settings: KeySettings, ports: KeyPorts): Promi
   return configured("keyDir", openLocalKeys(options));
 }
 
+export interface OpenedKeys extends VotingKeys {
+  /** Why the last connection to the remote signer ended. The text is public, so it does not contain the address. */
+  readonly signerFault?: () => string | undefined;
+  close(): Promise<void> | void;
+}
+
 /** The voting keys in `keyDir`, or those of a remote signer. */
 export async function openVotingKeys(
   settings: KeySettings & Pick<NodeConfig, "signer" | "signerSecretFile">,
   ports: KeyPorts,
   isReady: () => boolean,
-): Promise<VotingKeys & { close(): Promise<void> | void }> {
+): Promise<OpenedKeys> {
   if (settings.signer === null) return openOwnKeys(settings, ports);
   const address = await readSignerAddress("signer", settings.signer, settings.signerSecretFile);
   const { clock, random, logger, domain } = ports;
-  return new RemoteKeys({
-    ...{ clock, random, logger, isReady, genesis: domain.salt },
-    connect: (events) => connectToSigner(address, events),
-  });
+  let fault: string | undefined;
+  const connect = (events: LinkEvents): Link =>
+    connectToSigner(address, {
+      received: events.received,
+      closed: (reason) => {
+        fault =
+          reason === undefined
+            ? "the connection was closed or timed out"
+            : (/\bE[A-Z_]{4,}\b/.exec(reason)?.[0] ?? reason);
+        events.closed(reason);
+      },
+    });
+  const keys = new RemoteKeys({ clock, random, logger, isReady, genesis: domain.salt, connect });
+  return Object.assign(keys, { signerFault: () => fault });
 }
 
 /** The address of the remote signer, with the secret that it shares with its nodes. Throws `ConfigError`. */

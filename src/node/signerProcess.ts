@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
 import * as z from "zod";
@@ -11,10 +11,13 @@ import * as Genesis from "../protocol/Genesis.ts";
 import type { Resume } from "../protocol/Resume.ts";
 import { systemClock } from "../runtime/clock.ts";
 import { messageOf, toError } from "../runtime/errors.ts";
+import { listen } from "../runtime/listen.ts";
 import type { Logger } from "../runtime/logger.ts";
+import { mayPass } from "../runtime/mayPass.ts";
 import { systemRandom } from "../runtime/random.ts";
 import { listenForNodes, type SignerListener } from "../signer/signerAddress.ts";
 import { SignerService } from "../signer/signerService.ts";
+import { writeFileDurably } from "../storage/durableFile.ts";
 import { checkDeployment, readClusterFile } from "./clusterFile.ts";
 import { openOwnKeys, readSignerAddress } from "./identity.ts";
 import { NODE_FIELDS } from "./nodeConfig.ts";
@@ -64,12 +67,13 @@ export async function runSigner(config: SignerConfig, logger: Logger, signal: Ab
   });
   let listener: SignerListener | undefined;
   try {
-    listener = await listenForNodes(address, (link) => service.accept(link), logger).catch((error: unknown) => {
-      const reason = messageOf(error);
-      // The address may be assigned to this machine shortly, so let the service manager retry.
-      if (reason.includes("EADDRNOTAVAIL")) throw error;
-      throw new ConfigError([`listen: cannot bind to ${config.listen}: ${reason}`]);
-    });
+    const server = { listen: () => listenForNodes(address, (link) => service.accept(link), logger) };
+    listener = await ("path" in address
+      ? server.listen().catch((error: unknown) => {
+          if (mayPass(error)) throw error;
+          throw new ConfigError([`listen: cannot bind to ${config.listen}: ${messageOf(error)}`]);
+        })
+      : listen(server, { what: "the signer", host: address.host, port: address.port, settings: "listen" }));
     logger.info("ready", { listen: config.listen, keys: keys.signers().length });
     if (!signal.aborted) await ended;
   } finally {
@@ -87,7 +91,7 @@ const allowed = z.object({ epoch: Scalar.epoch, block: Scalar.hash, committee: S
 export function allowResume(keyDirectory: string, request: z.input<typeof allowed>): void {
   const parsed = allowed.safeParse(request);
   if (!parsed.success) throw new ConfigError([z.prettifyError(parsed.error)]);
-  writeFileSync(join(keyDirectory, ALLOWED_RESUME), `${JSON.stringify(request)}\n`, { mode: 0o600 });
+  writeFileDurably(join(keyDirectory, ALLOWED_RESUME), `${JSON.stringify(request)}\n`, { mode: 0o600 });
 }
 
 function isAllowed(keyDirectory: string, { epoch, block, committee }: Resume, logger: Logger): boolean {
