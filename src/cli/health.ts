@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 
-import { requestHealth, askForMembers, type HealthAtHeight } from "../node/adminSocket.ts";
+import { requestHealth, requestWarnings, askForMembers, type HealthAtHeight } from "../node/adminSocket.ts";
 import { addJsonOption, report, table, type ReportOptions } from "./report.ts";
 
 /** The problem should go away by itself. */
@@ -17,9 +17,13 @@ export function addHealth(program: Command): void {
     .addHelpText("after", EXIT_CODES)
     .action(async (options: ReportOptions & { readonly dataDir: string; readonly live?: boolean }) => {
       const health = await requestHealth(options.dataDir);
+      const warnings = await requestWarnings(options.dataDir);
       const isReady = health.problems.length === 0;
       const needsOperator = health.problems.some(({ isLasting }) => isLasting);
-      report(options, { text: describeHealth(health), value: { isReady, ...health } });
+      report(options, {
+        text: describeHealth(health, warnings),
+        value: { isReady, ...health, ...(warnings.length > 0 && { warnings }) },
+      });
       if (needsOperator) process.exitCode = EXIT_NEEDS_OPERATOR;
       else if (!isReady && options.live !== true) process.exitCode = EXIT_NOT_READY;
     });
@@ -32,7 +36,10 @@ Exit codes:
   ${String(EXIT_NOT_READY)}  it is not ready yet, or is waiting for other nodes
   ${String(EXIT_NEEDS_OPERATOR)}  it needs your attention: waiting or restarting will not help`;
 
-export function describeHealth({ height, duty, validator, isVoting, problems }: HealthAtHeight): string {
+export function describeHealth(
+  { height, duty, validator, isVoting, problems }: HealthAtHeight,
+  warnings: readonly string[] = [],
+): string {
   const name = validator === undefined ? "The validator" : `Validator ${String(validator)}`;
   const duties = {
     observer: "It is following the chain.",
@@ -44,7 +51,11 @@ export function describeHealth({ height, duty, validator, isVoting, problems }: 
   };
   const state = problems.length === 0 ? "The node is ready." : "The node is not ready.";
   const lines = problems.map(({ message, remedy }) => `- ${message}\n  ${remedy}`);
-  return [`${state} ${duties[duty]} Its newest block is ${String(height)}.`, ...lines].join("\n");
+  return [
+    `${state} ${duties[duty]} Its newest block is ${String(height)}.`,
+    ...lines,
+    ...warnings.map((warning) => `Warning: ${warning}`),
+  ].join("\n");
 }
 
 /** `crema members` lists the addresses that a firewall must allow to reach the validator port. */

@@ -1,9 +1,7 @@
-import { rmSync } from "node:fs";
-import { DatabaseSync, type SQLInputValue, type SQLOutputValue, type StatementSync } from "node:sqlite";
-
 import type { FinalizationAt } from "../chain/chainStore.ts";
 import type { EvidenceAt } from "../chain/evidenceStore.ts";
 import * as Records from "../chain/records.ts";
+import { equalBytes } from "../codec/hex.ts";
 import { hashBytes, hashFromBytes, type Hash } from "../crypto/hash.ts";
 import * as HistoryTree from "../lightclient/historyTree.ts";
 import type { BlockSummary, Extent, FinalizationQuery } from "../api/nodeQueries.ts";
@@ -14,6 +12,8 @@ import type { NamespaceTable } from "../protocol/NamespaceTable.ts";
 import type * as Payload from "../protocol/Payload.ts";
 import { CommitteeId, Height, NO_COMMITTEE, type Epoch, type NamespaceId } from "../protocol/scalars.ts";
 import { assert, expectPresent } from "../runtime/assert.ts";
+import { IndexDatabase, type Row } from "./indexDatabase.ts";
+import { IndexError, removeIndex } from "./indexFile.ts";
 import { EPOCHS_MAX, observed, type EpochRecord } from "./participation.ts";
 import { decodeSummary, encodeSummary, summaryOf } from "./summary.ts";
 
@@ -57,6 +57,8 @@ const SCHEMA = `
   PRAGMA user_version = ${String(VERSION)};
 `;
 
+const TABLES = [...SCHEMA.matchAll(/CREATE TABLE (\w+)/g)].map(([, name]) => name);
+
 /** A final block with the contents of its payload, unless that was pruned. */
 export interface ArchivedBlock extends Records.FinalBlock {
   readonly contents: Payload.Contents | undefined;
@@ -70,47 +72,63 @@ export interface Place {
   readonly index: number;
 }
 
+export interface ArchiveOptions {
+  /** Called before an index that is found damaged on opening is replaced. It may throw to keep the file. */
+  readonly onReplace?: (error: IndexError) => void;
+  /** Called once if the index fails after it was opened. From then on, every method throws `IndexError`. */
+  readonly onFailure?: (error: IndexError) => void;
+}
+
 /**
  * The gateway's SQLite index of the chain. The file can be deleted at any time, because it is rebuilt from the node and
  * the payload files.
  */
 export class Archive {
-  readonly #database: DatabaseSync;
-  readonly #statements = new Map<string, StatementSync>();
+  readonly #database: IndexDatabase;
   readonly #history: HistoryTree.HashLog;
   #tip: Records.FinalBlock | undefined;
   #uncommitted = { blocks: 0, transactions: 0 };
 
-  private constructor(database: DatabaseSync) {
+  private constructor(database: IndexDatabase) {
     this.#database = database;
     this.#history = {
       read: (positions) => Promise.resolve(positions.map((position) => this.#historyNode(position))),
       write: (position, hashes) => {
-        for (const [i, hash] of hashes.entries()) this.#run("INSERT INTO history VALUES (?, ?)", position + i, hash);
+        for (const [i, hash] of hashes.entries())
+          this.#database.run("INSERT INTO history VALUES (?, ?)", position + i, hash);
         return Promise.resolve();
       },
     };
-    this.#tip = this.#block("SELECT record FROM blocks ORDER BY height DESC LIMIT 1");
+    this.#tip = this.#database.get(blockIn, "SELECT * FROM blocks ORDER BY height DESC LIMIT 1");
   }
 
-  /** Opens the index, or starts an empty one if the file is corrupt or has a different schema version. */
-  static open(path: string): Archive {
+  /** Opens the index, or starts an empty one if it is damaged or has another schema version. Throws `IndexError`. */
+  static open(path: string, options: ArchiveOptions = {}): Archive {
     try {
-      const database = openDatabase(path);
-      const version = database.prepare("PRAGMA user_version").get()?.["user_version"];
-      if (version === BigInt(VERSION)) return new Archive(database);
-      database.close();
+      return Archive.#openOnce(path, options);
     } catch (error) {
-      if (!isDamage(error)) throw error;
+      if (!(error instanceof IndexError) || !error.isDamage) throw error;
+      options.onReplace?.(error);
     }
-    Archive.remove(path);
-    const database = openDatabase(path);
-    database.exec(SCHEMA);
-    return new Archive(database);
+    removeIndex(path);
+    return Archive.#openOnce(path, options);
+  }
+
+  static #openOnce(path: string, { onFailure }: ArchiveOptions): Archive {
+    const database = new IndexDatabase(path);
+    try {
+      prepareSchema(database);
+      const archive = new Archive(database);
+      if (onFailure !== undefined) database.onFailure(onFailure);
+      return archive;
+    } catch (error) {
+      database.close();
+      throw error;
+    }
   }
 
   static remove(path: string): void {
-    for (const suffix of ["", "-wal", "-shm"]) rmSync(path + suffix, { force: true });
+    removeIndex(path);
   }
 
   /** Number of blocks, genesis included. */
@@ -125,7 +143,7 @@ export class Archive {
   /** Appends blocks after the tip, along with any finalizations for them. */
   async append(blocks: readonly ArchivedBlock[], certificates: readonly Certificate.Certificate[]): Promise<void> {
     const hashes = blocks.map(({ header }) => hashBytes(Header.hash(header)));
-    this.#begin();
+    this.#database.begin();
     await HistoryTree.append(this.#history, Number(this.size), hashes);
     for (const [i, block] of blocks.entries()) this.#insert(block, expectPresent(hashes[i], "the hash of a block"));
     for (const certificate of certificates) this.#insertFinalization(certificate);
@@ -138,19 +156,25 @@ export class Archive {
 
   #insert({ header, place, contents, finalMs }: ArchivedBlock, hash: Uint8Array): void {
     const { height, epoch } = header;
-    this.#run("INSERT INTO blocks VALUES (?, ?, ?)", height, hash, Records.block.encode({ header, place }));
-    if (Header.isHandover(header)) this.#run("INSERT INTO handovers VALUES (?, ?)", epoch, height);
+    this.#database.run("INSERT INTO blocks VALUES (?, ?, ?)", height, hash, Records.block.encode({ header, place }));
+    if (Header.isHandover(header)) this.#database.run("INSERT INTO handovers VALUES (?, ?)", epoch, height);
     this.#uncommitted.blocks += 1;
     if (contents !== undefined) {
-      this.#run("INSERT INTO summaries VALUES (?, ?)", height, encodeSummary(summaryOf(contents, finalMs)));
+      this.#database.run("INSERT INTO summaries VALUES (?, ?)", height, encodeSummary(summaryOf(contents, finalMs)));
     }
     for (const { namespace, hashes } of contents ?? []) {
-      this.#run("INSERT INTO contents VALUES (?, ?, ?)", generationOf(height), signed(namespace), height);
+      this.#database.run("INSERT INTO contents VALUES (?, ?, ?)", generationOf(height), signed(namespace), height);
       this.#uncommitted.transactions += hashes.length;
       for (const [index, transaction] of hashes.entries()) {
         const id = idOf(namespace, hashBytes(transaction));
         // If a transaction occurs twice, the first occurrence wins.
-        this.#run("INSERT OR IGNORE INTO transactions VALUES (?, ?, ?, ?)", generationOf(height), id, height, index);
+        this.#database.run(
+          "INSERT OR IGNORE INTO transactions VALUES (?, ?, ?, ?)",
+          generationOf(height),
+          id,
+          height,
+          index,
+        );
       }
     }
   }
@@ -160,7 +184,7 @@ export class Archive {
     const height = vote.kind === "finalize" ? this.heightOf(vote.block) : undefined;
     if (height === undefined) return;
     const record = Records.certificate.encode(certificate);
-    this.#run("INSERT OR IGNORE INTO finalizations VALUES (?, ?)", height, record);
+    this.#database.run("INSERT OR IGNORE INTO finalizations VALUES (?, ?)", height, record);
   }
 
   /** Updates the participation records for the epochs of these blocks. */
@@ -171,57 +195,53 @@ export class Archive {
     );
     for (const [epoch, [first, ...others]] of headers) {
       if (first === undefined || first.committee === NO_COMMITTEE) continue;
-      const known = this.#get("SELECT * FROM epochs WHERE epoch = ?", epoch);
+      const known = this.#database.get(epochIn, "SELECT * FROM epochs WHERE epoch = ?", epoch);
       const own = certificates.filter(({ vote }) => vote.epoch === epoch);
-      const { startedAt, committee, finalizations, active } = observed(
-        known && epochIn(known),
-        [first, ...others],
-        own,
-      );
+      const { startedAt, committee, finalizations, active } = observed(known, [first, ...others], own);
       const sql = "INSERT OR REPLACE INTO epochs VALUES (?, ?, ?, ?, ?)";
-      this.#run(sql, epoch, startedAt, committee, finalizations, active);
-      this.#run("DELETE FROM epochs WHERE epoch <= ?", epoch - BigInt(EPOCHS_MAX));
+      this.#database.run(sql, epoch, startedAt, committee, finalizations, active);
+      this.#database.run("DELETE FROM epochs WHERE epoch <= ?", epoch - BigInt(EPOCHS_MAX));
     }
   }
 
   /** Returns the recent epochs, oldest first. */
   epochs(): readonly EpochRecord[] {
-    return this.#prepare("SELECT * FROM epochs ORDER BY epoch").all().map(epochIn);
+    return this.#database.all(epochIn, "SELECT * FROM epochs ORDER BY epoch");
   }
 
   /** Keeps only the first `size` blocks. Used when the chain is resumed from an earlier block. */
   truncate(size: bigint): void {
-    this.#begin();
-    this.#run("DELETE FROM blocks WHERE height >= ?", size);
-    this.#run("DELETE FROM finalizations WHERE height >= ?", size);
-    this.#run("DELETE FROM handovers WHERE height >= ?", size);
-    this.#run("DELETE FROM history WHERE position >= ?", HistoryTree.logLength(Number(size)));
+    this.#database.begin();
+    this.#database.run("DELETE FROM blocks WHERE height >= ?", size);
+    this.#database.run("DELETE FROM finalizations WHERE height >= ?", size);
+    this.#database.run("DELETE FROM handovers WHERE height >= ?", size);
+    this.#database.run("DELETE FROM history WHERE position >= ?", HistoryTree.logLength(Number(size)));
     for (const table of ["transactions", "contents"]) {
-      this.#run(`DELETE FROM ${table} WHERE generation >= ? AND height >= ?`, generationOf(size), size);
+      this.#database.run(`DELETE FROM ${table} WHERE generation >= ? AND height >= ?`, generationOf(size), size);
     }
-    this.#run("DELETE FROM tables WHERE height >= ?", size);
-    this.#run("DELETE FROM summaries WHERE height >= ?", size);
-    this.#tip = this.#block("SELECT record FROM blocks ORDER BY height DESC LIMIT 1");
-    this.#run("DELETE FROM epochs WHERE epoch > ?", this.#tip?.header.epoch ?? 0n);
+    this.#database.run("DELETE FROM tables WHERE height >= ?", size);
+    this.#database.run("DELETE FROM summaries WHERE height >= ?", size);
+    this.#tip = this.#database.get(blockIn, "SELECT * FROM blocks ORDER BY height DESC LIMIT 1");
+    this.#database.run("DELETE FROM epochs WHERE epoch > ?", this.#tip?.header.epoch ?? 0n);
     this.#commit();
   }
 
   /** Deletes generations whose payloads were pruned, a limited number of rows in each call. */
   prune(below: Height): void {
     if (below === 0n) return;
-    this.#begin();
-    this.#run(
+    this.#database.begin();
+    this.#database.run(
       `DELETE FROM transactions WHERE (generation, id) IN
         (SELECT generation, id FROM transactions WHERE generation < ? LIMIT ${String(PRUNED_MAX)})`,
       generationOf(below),
     );
-    this.#run(
+    this.#database.run(
       `DELETE FROM contents WHERE (generation, namespace, height) IN
         (SELECT generation, namespace, height FROM contents WHERE generation < ? LIMIT ${String(PRUNED_MAX)})`,
       generationOf(below),
     );
     for (const table of ["tables", "summaries"]) {
-      this.#run(
+      this.#database.run(
         `DELETE FROM ${table} WHERE height IN (SELECT height FROM ${table} WHERE height < ? LIMIT ${String(PRUNED_MAX)})`,
         below,
       );
@@ -230,19 +250,24 @@ export class Archive {
 
   blockAt(height: Height): Records.FinalBlock | undefined {
     if (height === this.#tip?.header.height) return this.#tip;
-    return this.#block("SELECT record FROM blocks WHERE height = ?", sqlInteger(height));
+    const block = this.#database.get(blockIn, "SELECT * FROM blocks WHERE height = ?", sqlInteger(height));
+    if (block === undefined && height < this.size) this.#database.damaged(`block ${String(height)} is missing`);
+    return block;
   }
 
   /** Updates the location of a block's payload. */
   movePayload({ header, place }: Records.FinalBlock): void {
-    this.#begin();
-    this.#run("UPDATE blocks SET record = ? WHERE height = ?", Records.block.encode({ header, place }), header.height);
+    this.#database.begin();
+    this.#database.run(
+      "UPDATE blocks SET record = ? WHERE height = ?",
+      Records.block.encode({ header, place }),
+      header.height,
+    );
     if (header.height === this.#tip?.header.height) this.#tip = { header, place };
   }
 
   heightOf(hash: Hash): Height | undefined {
-    const row = this.#get("SELECT height FROM blocks WHERE hash = ?", hashBytes(hash));
-    return row === undefined ? undefined : Height(integerIn(row, "height"));
+    return this.#database.get(heightIn, "SELECT height FROM blocks WHERE hash = ?", hashBytes(hash));
   }
 
   /** Returns the location of a final transaction. */
@@ -250,9 +275,8 @@ export class Archive {
     const id = idOf(namespace, hashBytes(hash));
     const sql = "SELECT height, position FROM transactions WHERE generation = ? AND id = ?";
     for (let generation = 0n; generation <= generationOf(this.size); generation++) {
-      const row = this.#get(sql, generation, id);
-      if (row !== undefined)
-        return { height: Height(integerIn(row, "height")), index: Number(integerIn(row, "position")) };
+      const place = this.#database.get(placeIn, sql, generation, id);
+      if (place !== undefined) return place;
     }
     return undefined;
   }
@@ -267,8 +291,8 @@ export class Archive {
       const sql = `SELECT height FROM contents WHERE generation = ? AND namespace = ? AND height >= ?
         ORDER BY height ${order} LIMIT 1`;
       for (const generation of among) {
-        const row = this.#get(sql, generation, signed(namespace), from);
-        if (row !== undefined) return Height(integerIn(row, "height"));
+        const height = this.#database.get(heightIn, sql, generation, signed(namespace), from);
+        if (height !== undefined) return height;
       }
       return undefined;
     };
@@ -278,48 +302,46 @@ export class Archive {
   }
 
   tableOf(height: Height): NamespaceTable | undefined {
-    const row = this.#get("SELECT record FROM tables WHERE height = ?", sqlInteger(height));
-    return row === undefined ? undefined : Records.table.decode(bytesIn(row, "record"));
+    const read = (row: Row) => Records.table.decode(bytesIn(row, "record"));
+    return this.#database.get(read, "SELECT record FROM tables WHERE height = ?", sqlInteger(height));
   }
 
   summaryOf(height: Height): BlockSummary | undefined {
-    const row = this.#get("SELECT record FROM summaries WHERE height = ?", sqlInteger(height));
-    return row === undefined ? undefined : decodeSummary(bytesIn(row, "record"));
+    const read = (row: Row) => decodeSummary(bytesIn(row, "record"));
+    return this.#database.get(read, "SELECT record FROM summaries WHERE height = ?", sqlInteger(height));
   }
 
   /** Saves the table of a block, unless the block was replaced in the meantime. */
   saveTable({ height, namespaces }: Header.Header, table: NamespaceTable): void {
     if (this.blockAt(height)?.header.namespaces !== namespaces) return;
-    this.#begin();
-    this.#run("INSERT OR REPLACE INTO tables VALUES (?, ?)", height, Records.table.encode(table));
+    this.#database.begin();
+    this.#database.run("INSERT OR REPLACE INTO tables VALUES (?, ?)", height, Records.table.encode(table));
   }
 
   finalization(selector: FinalizationQuery): FinalizationAt | undefined {
-    const row = this.#finalizationRow(selector);
-    if (row === undefined) return undefined;
-    return {
-      height: Height(integerIn(row, "height")),
-      certificate: Records.certificate.decode(bytesIn(row, "record")),
-    };
-  }
-
-  #finalizationRow(selector: FinalizationQuery): Row | undefined {
     const sql = "SELECT height, record FROM finalizations";
     switch (selector.kind) {
       case "latest":
-        return this.#get(`${sql} ORDER BY height DESC LIMIT 1`);
+        return this.#database.get(finalizationIn, `${sql} ORDER BY height DESC LIMIT 1`);
       case "at":
-        return this.#get(`${sql} WHERE height = ?`, sqlInteger(selector.height));
+        return this.#database.get(finalizationIn, `${sql} WHERE height = ?`, sqlInteger(selector.height));
       case "at-or-below":
-        return this.#get(`${sql} WHERE height <= ? ORDER BY height DESC LIMIT 1`, sqlInteger(selector.height));
+        return this.#database.get(
+          finalizationIn,
+          `${sql} WHERE height <= ? ORDER BY height DESC LIMIT 1`,
+          sqlInteger(selector.height),
+        );
       case "at-or-above":
-        return this.#get(`${sql} WHERE height >= ? ORDER BY height LIMIT 1`, sqlInteger(selector.height));
+        return this.#database.get(
+          finalizationIn,
+          `${sql} WHERE height >= ? ORDER BY height LIMIT 1`,
+          sqlInteger(selector.height),
+        );
     }
   }
 
   handoverOf(epoch: Epoch): Height | undefined {
-    const row = this.#get("SELECT height FROM handovers WHERE epoch = ?", sqlInteger(epoch));
-    return row === undefined ? undefined : Height(integerIn(row, "height"));
+    return this.#database.get(heightIn, "SELECT height FROM handovers WHERE epoch = ?", sqlInteger(epoch));
   }
 
   /** Inclusion proof of the block at `height` in the history tree of `size` leaves. */
@@ -329,92 +351,66 @@ export class Archive {
   }
 
   #historyNode(position: number): Uint8Array {
-    const row = this.#get("SELECT hash FROM history WHERE position = ?", position);
-    return bytesIn(expectPresent(row, `history node ${String(position)}`), "hash");
+    const hash = this.#database.get(hashIn, "SELECT hash FROM history WHERE position = ?", position);
+    return hash ?? this.#database.damaged(`history node ${String(position)} is missing`);
   }
 
   committee(id: CommitteeId): Committee.Committee | undefined {
-    const row = this.#get("SELECT record FROM committees WHERE id = ?", sqlInteger(id));
-    return row === undefined ? undefined : Records.committee.decode(bytesIn(row, "record"));
+    const read = (row: Row) => Records.committee.decode(bytesIn(row, "record"));
+    return this.#database.get(read, "SELECT record FROM committees WHERE id = ?", sqlInteger(id));
   }
 
   saveCommittee(committee: Committee.Committee): void {
-    this.#begin();
+    this.#database.begin();
     const record = Records.committee.encode(committee);
-    this.#run("INSERT OR REPLACE INTO committees VALUES (?, ?)", committee.id, record);
+    this.#database.run("INSERT OR REPLACE INTO committees VALUES (?, ?)", committee.id, record);
   }
 
   /** Returns evidence entries in order, starting at number `from`. */
   evidence(from: number, limit: number): EvidenceAt[] {
-    const rows = this.#prepare("SELECT number, record FROM evidence WHERE number >= ? ORDER BY number LIMIT ?");
-    return rows.all(from, limit).map((row) => ({
-      number: Number(integerIn(row, "number")),
-      evidence: Records.evidence.decode(bytesIn(row, "record")),
-    }));
+    const sql = "SELECT number, record FROM evidence WHERE number >= ? ORDER BY number LIMIT ?";
+    return this.#database.all(evidenceIn, sql, from, limit);
   }
 
   /** The number of the next piece of evidence. */
   get evidenceCount(): number {
-    const row = this.#get("SELECT max(number) + 1 AS count FROM evidence");
-    return typeof row?.["count"] === "bigint" ? Number(row["count"]) : 0;
+    const sql = "SELECT coalesce(max(number) + 1, 0) AS count FROM evidence";
+    return this.#database.get((row) => Number(integerIn(row, "count")), sql) ?? 0;
   }
 
   saveEvidence(entries: readonly EvidenceAt[]): void {
     if (entries.length === 0) return;
-    this.#begin();
+    this.#database.begin();
     for (const { number, evidence } of entries) {
-      this.#run("INSERT OR REPLACE INTO evidence VALUES (?, ?)", number, Records.evidence.encode(evidence));
+      this.#database.run("INSERT OR REPLACE INTO evidence VALUES (?, ?)", number, Records.evidence.encode(evidence));
     }
   }
 
   close(): void {
-    this.#commit();
     this.#database.close();
   }
 
-  #begin(): void {
-    if (!this.#database.isTransaction) this.#database.exec("BEGIN");
-  }
-
   #commit(): void {
-    if (this.#database.isTransaction) this.#database.exec("COMMIT");
+    this.#database.commit();
     this.#uncommitted = { blocks: 0, transactions: 0 };
   }
-
-  #prepare(sql: string): StatementSync {
-    const known = this.#statements.get(sql);
-    if (known !== undefined) return known;
-    const statement = this.#database.prepare(sql);
-    this.#statements.set(sql, statement);
-    return statement;
-  }
-
-  #run(sql: string, ...values: readonly SQLInputValue[]): void {
-    this.#prepare(sql).run(...values);
-  }
-
-  #get(sql: string, ...values: readonly SQLInputValue[]): Row | undefined {
-    return this.#prepare(sql).get(...values);
-  }
-
-  #block(sql: string, ...values: readonly SQLInputValue[]): Records.FinalBlock | undefined {
-    const row = this.#get(sql, ...values);
-    return row === undefined ? undefined : Records.block.decode(bytesIn(row, "record"));
-  }
 }
 
-type Row = Readonly<Record<string, SQLOutputValue>>;
-
-function openDatabase(path: string): DatabaseSync {
-  const database = new DatabaseSync(path, { readBigInts: true });
+/** Creates the tables of a new index, or checks those of an existing one. */
+function prepareSchema(database: IndexDatabase): void {
   // Commits are not synced to disk. A power failure can lose the latest ones but cannot corrupt the file.
   database.exec("PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA cache_size = -16000");
-  return database;
-}
-
-/** SQLITE_CORRUPT and SQLITE_NOTADB. */
-export function isDamage(error: unknown): boolean {
-  return error instanceof Error && "errcode" in error && (error.errcode === 11 || error.errcode === 26);
+  const tables = database.all((row) => row["name"], "SELECT name FROM sqlite_schema WHERE type = 'table'");
+  if (tables.length === 0) {
+    database.exec(`BEGIN; ${SCHEMA} COMMIT`);
+    return;
+  }
+  const version = database.get((row) => integerIn(row, "user_version"), "PRAGMA user_version");
+  if (version !== BigInt(VERSION)) database.damaged(`it has schema version ${String(version)}`);
+  const missing = TABLES.find((name) => !tables.includes(name));
+  if (missing !== undefined) database.damaged(`the table ${missing} is missing`);
+  // SQLite opens a file that it cannot write without complaint.
+  database.exec(`BEGIN; PRAGMA user_version = ${String(VERSION)}; ROLLBACK`);
 }
 
 function generationOf(height: bigint): bigint {
@@ -436,6 +432,36 @@ function signed(namespace: NamespaceId): bigint {
 /** Clamps a lookup key to SQLite's integer range. No row has a value that large. */
 function sqlInteger(value: bigint): bigint {
   return value < SQL_INTEGER_MAX ? value : SQL_INTEGER_MAX;
+}
+
+/** SQLite has no checksums, but a header can be checked against its hash. */
+function blockIn(row: Row): Records.FinalBlock {
+  const block = Records.block.decode(bytesIn(row, "record"));
+  assert(equalBytes(hashBytes(Header.hash(block.header)), hashIn(row)), "a block must match its hash");
+  assert(block.header.height === heightIn(row), "a block must be stored at its height");
+  return block;
+}
+
+function finalizationIn(row: Row): FinalizationAt {
+  const certificate = Records.certificate.decode(bytesIn(row, "record"));
+  assert(certificate.vote.kind === "finalize", "the archive stores only finalizations");
+  return { height: heightIn(row), certificate };
+}
+
+function evidenceIn(row: Row): EvidenceAt {
+  return { number: Number(integerIn(row, "number")), evidence: Records.evidence.decode(bytesIn(row, "record")) };
+}
+
+function placeIn(row: Row): Place {
+  return { height: heightIn(row), index: Number(integerIn(row, "position")) };
+}
+
+function heightIn(row: Row): Height {
+  return Height(integerIn(row, "height"));
+}
+
+function hashIn(row: Row): Uint8Array {
+  return hashBytes(hashFromBytes(bytesIn(row, "hash")));
 }
 
 function epochIn(row: Row): EpochRecord {

@@ -81,8 +81,12 @@ export class NodeChannel implements GatewayHost {
     return this.#ask({ type: "listening", url });
   }
 
-  notListening(code: string): Promise<void> {
-    return this.#ask({ type: "not-listening", code });
+  notListening(reason: string): Promise<void> {
+    return this.#ask({ type: "not-listening", reason });
+  }
+
+  failed(reason: string, isDamage: boolean): Promise<void> {
+    return this.#ask({ type: "failed", reason, isDamage });
   }
 
   poll(from: Height, evidence: number): Promise<NodeUpdate> {
@@ -159,7 +163,9 @@ function answer(host: GatewayHost, request: ChannelRequest): Promise<unknown> {
     case "listening":
       return host.listening(request.url);
     case "not-listening":
-      return host.notListening(request.code);
+      return host.notListening(request.reason);
+    case "failed":
+      return host.failed(request.reason, request.isDamage);
     case "poll":
       return host.poll(request.from, request.evidence);
     case "submit":

@@ -13,7 +13,8 @@ export type ChannelRequest =
   | { readonly type: "restore-payload"; readonly height: Height }
   | { readonly type: "metrics" }
   | { readonly type: "listening"; readonly url: string }
-  | { readonly type: "not-listening"; readonly code: string };
+  | { readonly type: "not-listening"; readonly reason: string }
+  | { readonly type: "failed"; readonly reason: string; readonly isDamage: boolean };
 
 const TYPES = [
   "settings",
@@ -24,6 +25,7 @@ const TYPES = [
   "metrics",
   "listening",
   "not-listening",
+  "failed",
 ] as const satisfies readonly ChannelRequest["type"][];
 
 const TEXT_BYTES_MAX = 512;
@@ -58,10 +60,18 @@ export function encodeRequest({ number, request }: NumberedRequest): Uint8Array 
     case "listening":
       writer.bytes(new TextEncoder().encode(request.url));
       break;
+    case "failed":
+      writer.bytes(new TextEncoder().encode(printable(request.reason))).u8(request.isDamage ? 1 : 0);
+      break;
     case "not-listening":
-      writer.bytes(new TextEncoder().encode(request.code));
+      writer.bytes(new TextEncoder().encode(printable(request.reason)));
   }
   return writer.finish();
+}
+
+/** Fits any text into a request, at one byte for each character. */
+function printable(text: string): string {
+  return text.replace(/[^ -~]/g, "?").slice(0, TEXT_BYTES_MAX);
 }
 
 /** Throws `DecodeError`. */
@@ -90,7 +100,9 @@ function read(reader: Reader, type: ChannelRequest["type"], transactionBytesMax:
       return { type };
     case "listening":
       return { type, url: reader.text(TEXT_BYTES_MAX) };
+    case "failed":
+      return { type, reason: reader.text(TEXT_BYTES_MAX), isDamage: reader.u8() === 1 };
     case "not-listening":
-      return { type, code: reader.text(TEXT_BYTES_MAX) };
+      return { type, reason: reader.text(TEXT_BYTES_MAX) };
   }
 }

@@ -4,6 +4,7 @@ import { payloadReader } from "../chain/payloadFiles.ts";
 import { createApi } from "./http/server.ts";
 import type { Clock } from "../runtime/clock.ts";
 import { toError } from "../runtime/errors.ts";
+import { listen } from "../runtime/listen.ts";
 import type { Logger } from "../runtime/logger.ts";
 import { nodeFileSystem } from "../storage/nodeFileSystem.ts";
 import { measureProcess } from "../runtime/processMetrics.ts";
@@ -19,7 +20,7 @@ export interface GatewayPorts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly node: NodeLink;
-  /** Called once if the index or the node fails, after which the gateway must be closed. */
+  /** Called if the index or the node fails, after which the gateway must be closed. */
   readonly onFatal: (error: Error) => void;
 }
 
@@ -33,7 +34,13 @@ export interface Gateway {
 export async function startGateway(settings: GatewaySettings, ports: GatewayPorts): Promise<Gateway> {
   const { config, network, host, port } = settings;
   const { clock, logger, node, onFatal } = ports;
-  const archive = Archive.open(settings.indexFile);
+  const archive = Archive.open(settings.indexFile, {
+    onReplace: (error) => {
+      if (!settings.mayReplaceIndex) throw error;
+      logger.warn("rebuilding the index", { reason: error.message });
+    },
+    onFailure: onFatal,
+  });
   const payloads = payloadReader(nodeFileSystem, settings.payloadDirectory);
   const chain = { clock, archive, payloads, node, limits: config.limits };
   const follower = await Follower.create(chain);
@@ -62,7 +69,7 @@ export async function startGateway(settings: GatewaySettings, ports: GatewayPort
     archive.close();
   };
   try {
-    return { url: await api.listen({ host, port }), close };
+    return { url: await listen(api, { what: "the API", host, port, settings: "apiHost, apiPort" }, clock), close };
   } catch (error) {
     await close();
     throw error;

@@ -45,6 +45,8 @@ export interface GatewaySettings {
   /** The node's payload files, which the gateway only reads. */
   readonly payloadDirectory: string;
   readonly indexFile: string;
+  /** False once the index has been replaced so often that the disk is probably failing. */
+  readonly mayReplaceIndex: boolean;
   readonly host: string;
   readonly port: number;
   /** Proxies on other machines whose `X-Forwarded-For` header is trusted. */
@@ -52,13 +54,15 @@ export interface GatewaySettings {
   readonly logLevel: LogLevel;
 }
 
-/** Extends `NodeLink` with the requests that the gateway process sends at startup. */
+/** Extends `NodeLink` with the requests that the gateway process sends when it starts or fails. */
 export interface GatewayHost extends NodeLink {
   settings(): Promise<GatewaySettings>;
   /** Reports the URL that the gateway is listening on. */
   listening(url: string): Promise<void>;
-  /** Reports the system error code if the gateway cannot listen. */
-  notListening(code: string): Promise<void>;
+  /** Reports why the gateway cannot listen, if only the operator can change that. */
+  notListening(reason: string): Promise<void>;
+  /** Reports why the gateway is about to exit, and whether its index is damaged. */
+  failed(reason: string, isDamage: boolean): Promise<void>;
 }
 
 /** The long-poll timeout: the node responds after this long even if there is no new block. */

@@ -15,6 +15,8 @@ const ADMIN_TIMEOUT_MS = 30_000;
 const SOCKET_PATH_BYTES_MAX = 103;
 const RESUME_PATH = "/resume";
 const HEALTH_PATH = "/health";
+/** A route of its own, because older commands reject unknown fields in the health. */
+const WARNINGS_PATH = "/warnings";
 const MEMBERS_PATH = "/members";
 /** Enough for the addresses of three committees. */
 const ANSWER_BYTES_MAX = 256 * 1024;
@@ -43,6 +45,8 @@ export type HealthAtHeight = z.output<typeof healthBody>;
 export interface AdminCommands {
   signResume(request: ResumeRequest): Promise<ResumeRefusal | undefined>;
   health(): HealthAtHeight;
+  /** Failures that do not keep the node from being ready. */
+  warnings?(): readonly string[];
   members(): Members;
 }
 
@@ -97,6 +101,9 @@ async function answer(
   if (request.method === "GET" && request.url === HEALTH_PATH) {
     return { status: 200, body: toText(commands.health()) };
   }
+  if (request.method === "GET" && request.url === WARNINGS_PATH) {
+    return { status: 200, body: JSON.stringify(commands.warnings?.() ?? []) };
+  }
   if (request.method === "GET" && request.url === MEMBERS_PATH) {
     return { status: 200, body: JSON.stringify(commands.members()) };
   }
@@ -145,11 +152,16 @@ export async function requestHealth(dataDir: string): Promise<HealthAtHeight> {
   return healthBody.parse(await ask(dataDir, "GET", HEALTH_PATH, ""));
 }
 
+export async function requestWarnings(dataDir: string): Promise<readonly string[]> {
+  // A node from before an upgrade does not have the route.
+  return z.array(z.string()).parse(await ask(dataDir, "GET", WARNINGS_PATH, "", []));
+}
+
 export async function askForMembers(dataDir: string): Promise<Members> {
   return membersBody.parse(await ask(dataDir, "GET", MEMBERS_PATH, ""));
 }
 
-async function ask(dataDir: string, method: string, path: string, body: string): Promise<unknown> {
+async function ask(dataDir: string, method: string, path: string, body: string, ifUnknown?: unknown): Promise<unknown> {
   const socketPath = adminSocketPath(dataDir);
   const message = await new Promise<IncomingMessage>((resolve, reject) => {
     const asked = httpRequest({ socketPath, path, method, timeout: ADMIN_TIMEOUT_MS }, resolve);
@@ -162,6 +174,7 @@ async function ask(dataDir: string, method: string, path: string, body: string):
     asked.end(body);
   });
   const text = (await read(message, ANSWER_BYTES_MAX)) ?? "";
+  if (message.statusCode === 404 && ifUnknown !== undefined) return ifUnknown;
   if (message.statusCode !== 200) throw new AdminError(`the node refused the request: ${text}`);
   return JSON.parse(text);
 }

@@ -34,6 +34,7 @@ import type { Domain } from "../protocol/Domain.ts";
 import type { Evidence, Offence } from "../protocol/Evidence.ts";
 import * as Genesis from "../protocol/Genesis.ts";
 import * as Header from "../protocol/Header.ts";
+import type { Proposal } from "../protocol/Proposal.ts";
 import { type Epoch, GENESIS_HEIGHT, Height, NO_COMMITTEE, View, type CommitteeId } from "../protocol/scalars.ts";
 import type { Transaction } from "../protocol/Transaction.ts";
 import type * as Vote from "../protocol/Vote.ts";
@@ -76,6 +77,8 @@ export interface CorePorts {
   readonly onFatal?: (error: Error) => void;
   /** Receives every consensus output before it is executed. Used for metrics. */
   readonly observer?: EngineObserver;
+  /** Receives every proposal for the current epoch before it is verified. Used to check the clock. */
+  readonly onProposal?: (members: Members, from: PeerId, proposal: Proposal) => void;
 }
 
 export interface CoreOptions {
@@ -467,8 +470,10 @@ export class Core {
     const { chain, late } = this.#expectOpened();
     const epoch = epochOf(message);
     const current = this.#epoch?.members.epoch ?? beginningOf(chain).epoch;
-    if (epoch === this.#epoch?.members.epoch) this.#epoch.receive(from, message);
-    else if (message.type === "certificate" && (epoch < current || this.#isForked)) {
+    if (epoch === this.#epoch?.members.epoch) {
+      if (message.type === "proposal") this.#ports.onProposal?.(this.#epoch.members, from, message.proposal);
+      this.#epoch.receive(from, message);
+    } else if (message.type === "certificate" && (epoch < current || this.#isForked)) {
       late.receive(from, message.certificate, message.header);
     } else if (epoch >= current) this.#early.keep(from, message, bytes);
     else this.#guard(this.#sendHandover(from, epoch));

@@ -1,3 +1,4 @@
+import { isIP } from "node:net";
 import { join } from "node:path";
 
 import { Registry } from "@prometheus-io/client";
@@ -12,13 +13,17 @@ import { settledL1 } from "../l1/settledL1.ts";
 import type { Health, NodeStatus } from "../api/nodeQueries.ts";
 import { messageBytesMax } from "../mesh/message.ts";
 import { ED25519_SEED_BYTES } from "../crypto/ed25519.ts";
-import { createTlsTransport, ListenError, type TlsTransport } from "../network/tlsTransport.ts";
+import { createTlsTransport, type TlsTransport } from "../network/tlsTransport.ts";
 import type * as ClusterConfig from "../protocol/ClusterConfig.ts";
 import type { Domain } from "../protocol/Domain.ts";
 import * as Genesis from "../protocol/Genesis.ts";
 import type { Clock } from "../runtime/clock.ts";
+import { every } from "../runtime/every.ts";
+import { listen } from "../runtime/listen.ts";
 import type { Logger } from "../runtime/logger.ts";
+import { mayPass } from "../runtime/mayPass.ts";
 import type { Random } from "../runtime/random.ts";
+import { aborted } from "../runtime/timeLimit.ts";
 import { currentThread } from "../runtime/workQueue.ts";
 import type { Signer, VotingKeys } from "../signer/signer.ts";
 import { replaceTransportKey } from "../signer/validatorKeys.ts";
@@ -28,10 +33,11 @@ import { openAdminSocket, type AdminCommands } from "./adminSocket.ts";
 import { checkDeployment, readClusterFile } from "./clusterFile.ts";
 import { ConfigError } from "../config/configTable.ts";
 import { toError } from "../runtime/errors.ts";
+import { ClockWatch } from "./clockWatch.ts";
 import { Core } from "./core.ts";
-import { gatewaySource } from "./gatewaySource.ts";
-import { GatewayListenError, startGatewayProcess } from "./gatewayProcess.ts";
-import { watchHealth, type OwnValidator } from "./health.ts";
+import { spawnGateway } from "./gatewayChild.ts";
+import { GatewayProcess } from "./gatewayProcess.ts";
+import { watchHealth, type HealthWatch, type OwnValidator } from "./health.ts";
 import { openNextTransportKey, openTransportKey, openVotingKeys } from "./identity.ts";
 import {
   BLOCKS_DIRECTORY,
@@ -50,6 +56,7 @@ import { createConsensusMetrics, measuredSigner } from "./consensusMetrics.ts";
 import { registerNodeMetrics } from "./nodeMetrics.ts";
 import type { NodeConfig } from "./nodeConfig.ts";
 import { watchRegistration } from "./registrationWatch.ts";
+import { SourceWatch } from "./sourceWatch.ts";
 import { storeSize } from "./storeSize.ts";
 
 export type Role = "validator" | "observer";
@@ -71,6 +78,8 @@ export interface Started {
   /** Multiaddr of the validator network. */
   readonly network: string | null;
   readonly genesis: string;
+  /** The codes of the problems that the node has at this point. `crema health` explains them. */
+  readonly problems?: string;
 }
 
 export interface Node {
@@ -119,10 +128,13 @@ export function createNode(config: NodeConfig, role: Role, ports: NodePorts): No
   const parts = new Parts(ports.logger);
   let recoveries = 0;
   let starting: Promise<unknown> = Promise.resolve();
+  let restarting = new AbortController();
   const begin = (): Promise<Started> => {
+    restarting = new AbortController();
     const started = startParts({
       ...{ config, role, cluster, book, parts, registry: new Registry(), restart },
       ports: { ...ports, onFatal },
+      restarting: restarting.signal,
     });
     starting = started.catch(() => undefined);
     return started;
@@ -130,6 +142,7 @@ export function createNode(config: NodeConfig, role: Role, ports: NodePorts): No
   /** Closes every part, runs `change`, and starts all parts again. */
   const restart = (change: () => Promise<void> | void): void => {
     const work = async (): Promise<void> => {
+      restarting.abort();
       // A part that is still being opened cannot be closed.
       await starting;
       await parts.close();
@@ -179,6 +192,8 @@ interface Context {
   readonly parts: Parts;
   readonly registry: Registry;
   readonly restart: (change: () => Promise<void> | void) => void;
+  /** Aborts when the parts are about to be closed and started again. */
+  readonly restarting: AbortSignal;
 }
 
 async function startParts(context: Context): Promise<Started> {
@@ -193,14 +208,61 @@ async function startParts(context: Context): Promise<Started> {
   const own = role === "validator" ? await openOwn(context, bls, follower) : undefined;
   const journal = parts.add("journal", await openJournal(context.config.dataDir, ports.logger), (part) => part.close());
   const transport = await openTransport(context, own?.transportSeed);
-  const core = await openCore(context, { bls, follower, transport, journal, ...(own && { keys: own.keys }) });
-  const health = watchHealth({ core, l1: follower, clock: ports.clock, logger: ports.logger, own });
+  const { clock, logger } = ports;
+  const clockWatch = new ClockWatch(clock, cluster);
+  const sources = openSources(context);
+  const core = await openCore(context, {
+    bls,
+    follower,
+    transport,
+    journal,
+    clockWatch,
+    sources,
+    ...(own && { keys: own.keys }),
+  });
+  const gateway = createGateway(context, core, (status) => health(status));
+  const health: HealthWatch = watchHealth({
+    core,
+    l1: follower,
+    clock,
+    logger,
+    own,
+    clockErrorMs: () => clockWatch.errorMs(),
+    peers: () => transport.peers(),
+    sources: () => sources.states(),
+    gateway: () => gateway.finding(),
+  });
   follower.start();
   await core.start();
-  own?.watch(() => health().problems.length === 0);
+  // Another node would vote no better because its gateway works, so the signer is not told about that.
+  own?.watch(() => health().problems.every(({ code }) => code === "gateway"));
+  // The health is tracked and logged even if nobody asks for it.
+  parts.add(
+    "health checks",
+    every(clock, HEALTH_MS, () => void health()),
+    (cancel) => {
+      cancel();
+    },
+  );
   await openAdmin(context, core, transport, health);
-  const api = await openGateway(context, core, follower, health);
-  return { role, api, network: transport.address, genesis };
+  registerNodeMetrics(context.registry, { core, l1: follower, health, clock, storeBytes: sizeOfStores(context) });
+  // A gateway that never starts must not hold up a restart.
+  const api = await Promise.race([gateway.start(), aborted(context.restarting)]);
+  const problems = health()
+    .problems.map(({ code }) => code)
+    .join(", ");
+  return { role, api: api ?? "", network: transport.address, genesis, ...(problems !== "" && { problems }) };
+}
+
+const HEALTH_MS = 1_000;
+
+function openSources({ config, cluster, ports: { clock, logger }, parts }: Context): SourceWatch {
+  const urls = config.gateways ?? [];
+  const watch = new SourceWatch({ urls, genesis: Genesis.hash(cluster), limits: cluster.limits, clock, logger });
+  void watch.probe();
+  return parts.add("source gateways", watch, (part) => {
+    part.close();
+  });
 }
 
 function openL1({ config, cluster, ports }: Context): L1Client {
@@ -263,6 +325,7 @@ async function openOwn(context: Context, bls: Bls, follower: L1Follower): Promis
   });
   return {
     ...{ keys, transportSeed: transport.seed, transportKey: transport.publicKey, signedMs: () => signedMs },
+    signerFault: () => opened.signerFault?.(),
     watch: (answer) => {
       isReady = answer;
     },
@@ -277,9 +340,12 @@ function domainOf({ cluster, book }: Context): Domain & { readonly salt: Hash } 
 /** `own` is the seed of a validator's transport key. Without it, this is an observer, which does not listen. */
 async function openTransport(context: Context, own: Uint8Array | undefined): Promise<TlsTransport> {
   const { config, cluster, ports, parts } = context;
+  if (own !== undefined && isIP(config.listenHost) === 0) {
+    throw new ConfigError([`listenHost: ${config.listenHost} is not an IP address`]);
+  }
   const protocol = config.listenHost.includes(":") ? "ip6" : "ip4";
-  try {
-    const transport = await createTlsTransport({
+  const open = (): Promise<TlsTransport> =>
+    createTlsTransport({
       seed: own ?? ports.random.bytes(ED25519_SEED_BYTES),
       genesis: Genesis.hash(cluster),
       listen: own === undefined ? null : `/${protocol}/${config.listenHost}/tcp/${String(config.listenPort)}`,
@@ -288,11 +354,13 @@ async function openTransport(context: Context, own: Uint8Array | undefined): Pro
       logger: ports.logger.child({ part: "network" }),
       messageBytesMax: messageBytesMax(cluster.limits),
     });
-    return parts.add("transport", transport, (part) => part.close());
-  } catch (error) {
-    if (!(error instanceof ListenError)) throw error;
-    throw cannotListen("the network", config.listenHost, config.listenPort, "listenHost, listenPort", error.code);
-  }
+  const address = {
+    what: "the network",
+    host: config.listenHost,
+    port: config.listenPort,
+    settings: "listenHost, listenPort",
+  };
+  return parts.add("transport", await listen({ listen: open }, address, ports.clock), (part) => part.close());
 }
 
 /** After this many polls of L1, other nodes have very likely seen the same L1 block. */
@@ -303,11 +371,13 @@ interface Wiring {
   readonly follower: L1Follower;
   readonly transport: TlsTransport;
   readonly journal: WriteAheadLog;
+  readonly clockWatch: ClockWatch;
+  readonly sources: SourceWatch;
   readonly keys?: VotingKeys;
 }
 
 async function openCore(context: Context, wiring: Wiring): Promise<Core> {
-  const { bls, follower, transport, journal, keys } = wiring;
+  const { bls, follower, transport, journal, clockWatch, sources, keys } = wiring;
   const { config, cluster, ports, parts } = context;
   const chain = await openChain(config.dataDir, ports.logger);
   const store = parts.add("store", chain.store, (part) => part.close());
@@ -321,7 +391,10 @@ async function openCore(context: Context, wiring: Wiring): Promise<Core> {
       onFatal: ports.onFatal,
       observer: createConsensusMetrics(context.registry, ports.clock),
       transport,
-      gateways: (config.gateways ?? []).map((url) => gatewaySource(url, cluster.limits, logger)),
+      onProposal: (members, from, proposal) => {
+        clockWatch.proposed(members, from, proposal);
+      },
+      gateways: sources.sources,
       store,
       payloads,
       journal,
@@ -336,19 +409,18 @@ async function openCore(context: Context, wiring: Wiring): Promise<Core> {
       ...(config.archive ? {} : { payloadRetentionHeights: BigInt(config.payloadRetentionHeights) }),
     },
   );
+  core.onFinal(({ blocks }) => {
+    clockWatch.finalized(blocks.map(({ header }) => header));
+  });
   return parts.add("core", core, (part) => part.stop());
 }
 
 /** If the socket path is too long, the node logs a warning and runs without an admin socket. */
-async function openAdmin(
-  context: Context,
-  core: Core,
-  transport: TlsTransport,
-  health: (status: NodeStatus) => Health,
-): Promise<void> {
+async function openAdmin(context: Context, core: Core, transport: TlsTransport, health: HealthWatch): Promise<void> {
   const { config, ports, parts } = context;
   const commands: AdminCommands = {
     members: () => transport.peers().map(({ address, connected }) => ({ address, connected })),
+    warnings: health.warnings,
     signResume: (request) => core.signResume(request),
     health: () => {
       const status = core.status();
@@ -358,24 +430,22 @@ async function openAdmin(
   try {
     parts.add("admin socket", await openAdminSocket(config.dataDir, commands), (part) => part.close());
   } catch (error) {
+    if (mayPass(error)) throw error;
     ports.logger.warn("no admin socket: `crema resume` and `crema health` cannot reach this node", { error });
   }
 }
 
-async function openGateway(
-  context: Context,
-  core: Core,
-  l1: L1Follower,
-  health: (status?: NodeStatus) => Health,
-): Promise<string> {
-  const { config, cluster, ports, parts, registry } = context;
+function sizeOfStores({ config, ports }: Context): ReturnType<typeof storeSize> {
   const directories = {
     blocks: join(config.dataDir, BLOCKS_DIRECTORY),
     payloads: join(config.dataDir, PAYLOADS_DIRECTORY),
     journal: join(config.dataDir, JOURNAL_DIRECTORY),
   };
-  const storeBytes = storeSize(directories, ports.clock);
-  registerNodeMetrics(registry, { core, l1, health, clock: ports.clock, storeBytes });
+  return storeSize(directories, ports.clock);
+}
+
+function createGateway(context: Context, core: Core, health: (status: NodeStatus) => Health): GatewayProcess {
+  const { config, cluster, ports, parts, registry } = context;
   const node = createNodeLink(core, ports.clock, registry, health);
   parts.add("link to the gateway", node, (part) => {
     part.close();
@@ -387,24 +457,19 @@ async function openGateway(
       epochLength: BigInt(cluster.epochLength),
       ...(config.browserL1Url !== null && { l1Url: config.browserL1Url }),
     },
-    payloadDirectory: directories.payloads,
+    payloadDirectory: join(config.dataDir, PAYLOADS_DIRECTORY),
     indexFile: join(config.dataDir, INDEX_FILE),
     host: config.apiHost,
     port: config.apiPort,
     proxies: config.apiProxies,
     logLevel: config.logLevel,
   };
-  try {
-    const { clock, logger } = ports;
-    const gateway = await startGatewayProcess(settings, { clock, logger, node });
-    return parts.add("gateway", gateway, (part) => part.close()).url;
-  } catch (error) {
-    if (!(error instanceof GatewayListenError)) throw error;
-    throw cannotListen("the API", config.apiHost, config.apiPort, "apiHost, apiPort", error.code);
-  }
-}
-
-function cannotListen(what: string, host: string, port: number, fields: string, code: string): ConfigError {
-  const reason = code === "EADDRINUSE" ? "the port is in use" : code;
-  return new ConfigError([`${what} cannot listen at ${host}:${String(port)} (${fields}): ${reason}`]);
+  const { clock, logger } = ports;
+  const gateway = new GatewayProcess(settings, {
+    clock,
+    logger,
+    node,
+    spawn: (host) => spawnGateway(host, cluster.limits.transactionBytesMax, ports),
+  });
+  return parts.add("gateway", gateway, (part) => part.close());
 }

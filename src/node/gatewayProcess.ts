@@ -1,140 +1,172 @@
-import { spawn } from "node:child_process";
-import { setPriority } from "node:os";
-import { Duplex } from "node:stream";
-import { fileURLToPath } from "node:url";
-
-import { serveGateway } from "../gateway/channel.ts";
 import type { GatewayHost, GatewaySettings, NodeLink } from "../gateway/link.ts";
-import { assert } from "../runtime/assert.ts";
 import type { CancelTimer, Clock } from "../runtime/clock.ts";
-import type { LogFields, Logger } from "../runtime/logger.ts";
+import { ConfigError } from "../runtime/configError.ts";
+import { every } from "../runtime/every.ts";
+import type { Logger } from "../runtime/logger.ts";
+import { span } from "../runtime/span.ts";
+import type { Ending, GatewayChild } from "./gatewayChild.ts";
+import type { Finding } from "./problems.ts";
 
-/** Under CPU contention, the voting process gets three times as much CPU time as the gateway. */
-const GATEWAY_NICENESS = 5;
-
-const PROGRAM = fileURLToPath(new URL("../gateway/main.ts", import.meta.url));
-/** The gateway handles the same payloads as its node, so it gets the same heap settings. */
-const HEAP_FLAG = /^--(initial-old|max-semi)-space-size=/;
-/** The delay before restarting a gateway that has exited. */
+/** The delay before restarting a gateway that has exited. It doubles once the gateway keeps failing. */
 const RESTART_MS = 1_000;
-/** How long the gateway has to exit before it is killed. */
-const STOP_MS = 5_000;
-
-/** The port is in use, or this machine does not have the address. */
-export class GatewayListenError extends Error {
-  override readonly name = "GatewayListenError";
-  readonly code: string;
-
-  constructor(code: string) {
-    super(`the gateway cannot listen: ${code}`);
-    this.code = code;
-  }
-}
+const RESTART_MS_MAX = 30_000;
+/** After this many failures in a row, the gateway is not expected to recover by itself. */
+export const FAILURES_MAX = 5;
+const FORGIVEN_MAX = 2;
+/** A gateway that has served for this long has recovered from its earlier failures. */
+export const STABLE_MS = 30_000;
+/** A gateway asks its node for blocks every second. After this long without a request, it is reported. */
+export const HUNG_MS = 15_000;
+/** After this long without a request, it is restarted. */
+export const GIVE_UP_MS = 60_000;
+/** How often one node replaces an index that fails while in use. Beyond that, the disk is probably failing. */
+export const REBUILDS_MAX = 3;
+const TICK_MS = 1_000;
 
 export interface GatewayProcessPorts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly node: NodeLink;
+  readonly spawn: (host: GatewayHost) => GatewayChild;
 }
 
-/** The child process that serves the HTTP API. */
-export interface GatewayProcess {
-  /** The address of the HTTP API. */
-  readonly url: string;
-  close(): Promise<void>;
+/** What the node knows about the gateway's current process. Times count ticks, so a paused node blames nobody. */
+interface Run {
+  servedMs: number | undefined;
+  silentMs: number;
+  /** Requests that the node has not answered yet. The gateway is not silent while it waits for them. */
+  waiting: number;
+  reason: string | undefined;
 }
 
-/** Starts the gateway and restarts it whenever it exits. Resolves the first time it is ready. */
-export async function startGatewayProcess(
-  settings: GatewaySettings,
-  { clock, logger, node }: GatewayProcessPorts,
-): Promise<GatewayProcess> {
-  let { port } = settings;
-  let isClosed = false;
-  let cancelRestart: CancelTimer = () => undefined;
-  let stop: () => Promise<void> = () => Promise.resolve();
+/** Keeps the process that serves the HTTP API running, and knows why it is not. */
+export class GatewayProcess {
+  readonly #settings: Omit<GatewaySettings, "mayReplaceIndex">;
+  readonly #ports: GatewayProcessPorts;
+  readonly #listening = Promise.withResolvers<string>();
+  #port: number;
+  #child: GatewayChild | undefined;
+  #run: Run | undefined;
+  #failures = 0;
+  #lastFailure: string | undefined;
+  #rebuilds = 0;
+  #isClosed = false;
+  #cancelRestart: CancelTimer = () => undefined;
+  #cancelTicks: CancelTimer = () => undefined;
 
-  const close = async (): Promise<void> => {
-    isClosed = true;
-    cancelRestart();
-    await stop();
-  };
-
-  const listening = new Promise<string>((resolve, reject) => {
-    const host: GatewayHost = {
-      ...node,
-      settings: () => Promise.resolve({ ...settings, port }),
-      listening: (url) => {
-        // After a restart, the gateway must use the same port.
-        port = Number(new URL(url).port);
-        resolve(url);
-        return Promise.resolve();
-      },
-      notListening: (code) => {
-        reject(new GatewayListenError(code));
-        return Promise.resolve();
-      },
-    };
-    const start = (): void => {
-      stop = startOne(settings, host, { clock, logger }, () => {
-        if (!isClosed) cancelRestart = clock.setTimer(RESTART_MS, start);
-      });
-    };
-    start();
-  });
-  try {
-    return { url: await listening, close };
-  } catch (error) {
-    await close();
-    throw error;
+  constructor(settings: Omit<GatewaySettings, "mayReplaceIndex">, ports: GatewayProcessPorts) {
+    this.#settings = settings;
+    this.#ports = ports;
+    this.#port = settings.port;
   }
-}
 
-/** Starts one gateway process and returns a function that stops it. */
-function startOne(
-  { config }: GatewaySettings,
-  host: GatewayHost,
-  { clock, logger }: Pick<GatewayProcessPorts, "clock" | "logger">,
-  onExit: () => void,
-): () => Promise<void> {
-  const child = spawn(process.execPath, [...process.execArgv.filter((flag) => HEAP_FLAG.test(flag)), PROGRAM], {
-    stdio: ["ignore", "inherit", "inherit", "pipe"],
-  });
-  const channel = child.stdio[3];
-  assert(channel instanceof Duplex, "file descriptor 3 is a duplex pipe");
-  let isStopping = false;
-  const exited = new Promise<void>((resolve) => {
-    const onEnd = (reason: LogFields): void => {
-      channel.destroy();
-      if (!isStopping) logger.error("the gateway exited and will be restarted", reason);
-      resolve();
-      onExit();
+  /** Resolves to the address of the HTTP API the first time that it is served. Rejects with `ConfigError`. */
+  start(): Promise<string> {
+    if (this.#isClosed) return Promise.reject(new Error("the node was stopped before its gateway started"));
+    this.#cancelTicks = every(this.#ports.clock, TICK_MS, () => {
+      this.#tick();
+    });
+    this.#spawn();
+    return this.#listening.promise;
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#cancelTicks();
+    this.#cancelRestart();
+    await this.#child?.stop();
+  }
+
+  /** Undefined while the gateway is serving. */
+  finding(): Finding | undefined {
+    const run = this.#run;
+    const last = `The last failure was: ${this.#lastFailure ?? ""}.`;
+    if (this.#failures >= FAILURES_MAX) {
+      return {
+        code: "gateway",
+        detail: `It has failed ${String(this.#failures)} times in a row. ${last}`,
+        isLasting: true,
+      };
+    }
+    if (run !== undefined && run.silentMs >= HUNG_MS)
+      return { code: "gateway", detail: `It has hung for ${span(run.silentMs)}.` };
+    // A gateway that is back counts as working, unless it has a habit of failing.
+    if (run?.servedMs !== undefined && this.#failures <= FORGIVEN_MAX) return undefined;
+    return this.#failures === 0 ? { code: "starting" } : { code: "gateway", detail: `It had to be restarted. ${last}` };
+  }
+
+  #spawn(): void {
+    const run: Run = { servedMs: undefined, silentMs: 0, waiting: 0, reason: undefined };
+    this.#run = run;
+    this.#child = this.#ports.spawn(this.#hostFor(run));
+    void this.#child.ended.then((ending) => {
+      if (!this.#isClosed) this.#restart(run, ending);
+    });
+  }
+
+  #restart({ reason }: Run, ending: Ending): void {
+    const { clock, logger } = this.#ports;
+    this.#run = undefined;
+    this.#failures += 1;
+    this.#lastFailure = reason ?? ending.reason;
+    const pauseMs = Math.min(RESTART_MS * 2 ** Math.max(0, this.#failures - FAILURES_MAX), RESTART_MS_MAX);
+    logger.error("the gateway exited and will be restarted", {
+      reason: this.#lastFailure,
+      pauseMs,
+      code: ending.code,
+      signal: ending.signal,
+    });
+    this.#cancelRestart = clock.setTimer(pauseMs, () => {
+      this.#spawn();
+    });
+  }
+
+  #tick(): void {
+    const run = this.#run;
+    if (run === undefined) return;
+    if (run.waiting === 0) run.silentMs += TICK_MS;
+    if (run.servedMs !== undefined && run.silentMs <= TICK_MS) run.servedMs += TICK_MS;
+    if ((run.servedMs ?? 0) >= STABLE_MS) this.#failures = 0;
+    if (run.silentMs !== GIVE_UP_MS) return;
+    run.reason ??= `it hung for ${span(GIVE_UP_MS)}`;
+    void this.#child?.stop();
+  }
+
+  #hostFor(run: Run): GatewayHost {
+    const { node } = this.#ports;
+    const heard = async <T>(answer: Promise<T>): Promise<T> => {
+      run.silentMs = 0;
+      run.waiting += 1;
+      try {
+        return await answer;
+      } finally {
+        run.waiting -= 1;
+      }
     };
-    child.once("exit", (code, signal) => {
-      onEnd({ code, signal });
-    });
-    child.once("error", (error) => {
-      if (child.pid === undefined) onEnd({ error });
-    });
-  });
-  channel.on("error", (error) => {
-    logger.warn("the channel to the gateway failed", { error });
-  });
-  if (child.pid !== undefined) lowerPriority(child.pid, logger);
-  serveGateway(channel, config.limits.transactionBytesMax, host);
-  return async () => {
-    isStopping = true;
-    channel.destroy();
-    const cancel = clock.setTimer(STOP_MS, () => child.kill("SIGKILL"));
-    await exited;
-    cancel();
-  };
-}
-
-function lowerPriority(pid: number, logger: Logger): void {
-  try {
-    setPriority(pid, GATEWAY_NICENESS);
-  } catch (error) {
-    logger.warn("could not lower the gateway's priority", { error });
+    return {
+      ...node,
+      poll: (from, evidence) => heard(node.poll(from, evidence)),
+      restorePayload: (height) => heard(node.restorePayload(height)),
+      settings: () =>
+        Promise.resolve({ ...this.#settings, port: this.#port, mayReplaceIndex: this.#rebuilds < REBUILDS_MAX }),
+      listening: (url) => {
+        // After a restart, the gateway must use the same port. A URL does not show the default port.
+        if (this.#port === 0) this.#port = Number(new URL(url).port);
+        run.servedMs = 0;
+        this.#listening.resolve(url);
+        return Promise.resolve();
+      },
+      notListening: (reason) => {
+        run.reason = reason;
+        // This ends only a node that is starting. A running one keeps voting.
+        this.#listening.reject(new ConfigError([reason]));
+        return Promise.resolve();
+      },
+      failed: (reason, isDamage) => {
+        run.reason = reason;
+        if (isDamage) this.#rebuilds += 1;
+        return Promise.resolve();
+      },
+    };
   }
 }

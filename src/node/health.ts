@@ -1,105 +1,32 @@
 import { equalBytes } from "../codec/hex.ts";
 import { keyHash } from "../crypto/bls.ts";
 import type { L1Follower } from "../l1/l1Follower.ts";
-import type { Duty, Health, HealthProblem, NodeStatus } from "../api/nodeQueries.ts";
+import type { Duty, Health, NodeStatus } from "../api/nodeQueries.ts";
+import type { PeerStatus } from "../network/transport.ts";
 import type { Member } from "../protocol/Committee.ts";
 import type { Clock } from "../runtime/clock.ts";
 import type { Logger } from "../runtime/logger.ts";
-import { span } from "../runtime/span.ts";
 import { seatedSigner, type Signer, type VotingKeys } from "../signer/signer.ts";
 import type { Disabled } from "../signer/slashingProtection.ts";
+import { chainFinding, clockErrorBySources, clockFinding, describeSources, sourceFinding } from "./chainFindings.ts";
 import type { Core, Stage } from "./core.ts";
+import { healthLog } from "./healthLog.ts";
+import { watchL1, type WatchedL1 } from "./l1Watch.ts";
+import { describeAbsent, reachesQuorum } from "./peerWatch.ts";
+import { describeProblem, type Finding, type NodeProblem } from "./problems.ts";
+import { watchProgress } from "./progress.ts";
+import type { SourceState } from "./sourceWatch.ts";
 
-/** The chain is considered stalled once its latest block is this old. This allows for two failed leaders in a row. */
-export const STALE_MS = 20_000;
 /** A member that has signed nothing for this long is considered not to be voting. */
 export const SILENT_MS = 30_000;
-/** A node that has not reached L1 for this long may be missing a decision made there. */
-export const L1_SILENT_MS = 300_000;
-
-/** Every problem that a node can have, and what to do about it. Metrics and alerts use the same names. */
-const PROBLEMS = {
-  starting: ["The node is starting.", "Wait a moment."],
-  stopping: ["The node is stopping.", "If you did not stop it, read its log."],
-  "catching-up": [
-    "The node is catching up: its newest block is {age} old.",
-    "Wait. If its height stops increasing, check that it can reach the nodes listed in `gateways`.",
-  ],
-  "unknown-committee": [
-    "The committee has not appeared on L1 yet.",
-    "Check that the endpoints in `l1Urls` are synced. A new network has to wait for its first committee.",
-  ],
-  stale: [
-    "The newest final block is {age} old.",
-    "Compare the height with another node's. If the other node is ahead, check this node's network connection. Otherwise, the whole chain has stalled.",
-  ],
-  "record-lost": [
-    "This validator's signing record is lost, so it cannot sign.",
-    "The node's log shows the path. Do not restore the record from a backup; follow docs/operating/moving.md.",
-  ],
-  "signer-unreachable": [
-    "The remote signer is not responding, so this validator cannot sign.",
-    "Check that `crema signer run` is running and reachable from this machine.",
-  ],
-  "record-exported": [
-    "This validator's signing record was exported, so it cannot sign on this machine.",
-    "If the validator runs elsewhere now, stop this node. Otherwise, import the record here.",
-  ],
-  "record-imported": [
-    "This validator's signing record was imported, so it will start voting in the next epoch.",
-    "Wait for the next epoch.",
-  ],
-  "foreign-signature": [
-    "Another machine has signed with this validator's key, so this node has stopped signing.",
-    "Find that machine and stop it. Then give the validator a new voting key.",
-  ],
-  "signer-refuses": ["The signer refuses to sign in this epoch.", "See the node's log for the reason."],
-  "unknown-transport-key": [
-    "L1 lists a different transport key for this validator, so other nodes reject its votes.",
-    "Sign a registration with the keys in use (`crema register sign`), and send it with `crema validator announce`.",
-  ],
-  slashed: [
-    "This validator was slashed.",
-    "Find out which machine double-signed. See docs/spec/slashing.md for the penalty and when it applies.",
-  ],
-  fork: [
-    "This node has seen conflicting finalizations and has stopped voting.",
-    "Coordinate with the other operators as described in docs/runbook/CremaFork.md.",
-  ],
-  "light-client": [
-    "The light client on L1 has expired or is frozen, so all validators have stopped voting.",
-    "Coordinate with the other operators as described in docs/runbook/CremaLightClientDead.md.",
-  ],
-  "no-peers": [
-    "No other member of the committee is connected.",
-    "Check that your firewall allows connections to and from the addresses that `crema members` lists.",
-  ],
-  "l1-silent": ["No L1 endpoint has responded for {age}.", "Check the endpoints in `l1Urls`."],
-  "not-voting": [
-    "The validator is in the committee, but has not voted for {age}.",
-    "See docs/runbook/CremaNotVoting.md for possible causes.",
-  ],
-} as const satisfies Readonly<Record<string, readonly [message: string, remedy: string]>>;
-
-export type NodeProblem = keyof typeof PROBLEMS;
-export const NODE_PROBLEMS: readonly string[] = Object.keys(PROBLEMS);
-
-/** Problems that do not go away until the operator does something. */
-const LASTING: ReadonlySet<NodeProblem> = new Set([
-  "record-lost",
-  "record-exported",
-  "foreign-signature",
-  "unknown-transport-key",
-  "slashed",
-]);
+/** Members may be missing for this long before that is reported, because connections take a moment to open. */
+export const ABSENT_MS = 10_000;
 
 const STAGE_PROBLEMS = {
   starting: "starting",
   stopped: "stopping",
-  "catching-up": "catching-up",
   "without-committee": "unknown-committee",
-  running: undefined,
-} as const satisfies Readonly<Record<Stage, NodeProblem | undefined>>;
+} as const satisfies Readonly<Partial<Record<Stage, NodeProblem>>>;
 
 const DISABLED_PROBLEMS = {
   exported: "record-exported",
@@ -114,26 +41,44 @@ export interface OwnValidator {
   readonly transportKey: Uint8Array;
   /** The time of the last signature, on the monotonic clock. */
   readonly signedMs: () => number | undefined;
+  /** Why the last connection to the remote signer ended. */
+  readonly signerFault?: () => string | undefined;
 }
 
 export interface HealthPorts {
   readonly core: Pick<Core, "status" | "stage" | "isForked">;
-  readonly l1: Pick<L1Follower, "finalized" | "reachable" | "lightClient" | "committee" | "newestCommitteeAt"> &
-    Pick<L1Follower, "validatorOfKey">;
+  readonly l1: WatchedL1 & Pick<L1Follower, "lightClient" | "committee" | "newestCommitteeAt" | "validatorOfKey">;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Undefined on an observer. */
   readonly own: OwnValidator | undefined;
+  /** How far the clock is ahead, if it is wrong. */
+  readonly clockErrorMs?: () => number | undefined;
+  readonly peers?: () => readonly PeerStatus[];
+  /** The gateways that this node gets blocks from. */
+  readonly sources?: () => readonly SourceState[];
+  /** What is wrong with this node's own gateway. */
+  readonly gateway?: () => Finding | undefined;
+}
+
+export interface HealthWatch {
+  (status?: NodeStatus): Health;
+  /** The failures that did not keep the node from being ready when it was last checked. */
+  readonly warnings: () => readonly string[];
 }
 
 /** Returns a function that reports the node's health. Call it often, because it tracks how long problems last. */
-export function watchHealth({ core, l1, clock, logger, own }: HealthPorts): (status?: NodeStatus) => Health {
-  let l1Ms = clock.monotonicMs();
+export function watchHealth(ports: HealthPorts): HealthWatch {
+  const { core, l1, clock, logger, own } = ports;
+  const progressOf = watchProgress(clock, core.status());
+  const l1Health = watchL1(l1, clock);
+  const log = healthLog(logger, clock);
   /** The time since which nothing has prevented the validator from voting. */
-  let unblockedSinceMs = l1Ms;
-  let logged = "";
-  let height = core.status().height;
-  let grewMs = -Infinity;
+  let unblockedSinceMs = clock.monotonicMs();
+  /** When all members were last connected, and when a quorum was. */
+  let completeMs = unblockedSinceMs;
+  let quorumMs = unblockedSinceMs;
+  let warnings: readonly string[] = [];
 
   const signers = () => own?.keys.signers() ?? [];
   const seatIn = (id: NodeStatus["committee"] | undefined): Member | undefined => {
@@ -165,58 +110,79 @@ export function watchHealth({ core, l1, clock, logger, own }: HealthPorts): (sta
     return isNew ? "record-imported" : "signer-refuses";
   }
 
-  return (status = core.status()) => {
+  function peerHealth(status: NodeStatus, duty: Duty): { finding?: Finding; warning?: string } {
     const nowMs = clock.monotonicMs();
-    if (l1.reachable()) l1Ms = nowMs;
-    if (status.height > height) grewMs = nowMs;
-    height = status.height;
+    const committee = duty === "member" ? l1.committee(status.committee) : undefined;
+    const peers = ports.peers?.();
+    const detail = committee && peers && describeAbsent(committee, peers);
+    if (detail === undefined) completeMs = nowMs;
+    const isShort =
+      committee && peers && own && detail !== undefined && !reachesQuorum(committee, own.transportKey, peers);
+    if (isShort !== true) quorumMs = nowMs;
+    if (status.peers === 0 && (committee?.members.length ?? 0) > 1) return { finding: { code: "no-peers", detail } };
+    if (nowMs - quorumMs > ABSENT_MS) return { finding: { code: "no-quorum", detail } };
+    return detail !== undefined && nowMs - completeMs > ABSENT_MS ? { warning: `In the committee, ${detail}` } : {};
+  }
+
+  const check = (status = core.status()): Health => {
+    const nowMs = clock.monotonicMs();
     const entry = signers()
       .map(({ publicKey }) => l1.validatorOfKey(keyHash(publicKey)))
       .find((found) => found !== undefined);
     const duty = dutyOf(status, entry?.status === "active");
     const seat = seatIn(status.committee);
-    const found: HealthProblem[] = [];
-    const add = (code: NodeProblem | undefined, ageMs = 0): void => {
-      if (code === undefined) return;
-      const [message, remedy] = PROBLEMS[code];
-      found.push({ code, message: message.replace("{age}", span(ageMs)), remedy, isLasting: LASTING.has(code) });
+    const found: Finding[] = [];
+    const add = (finding: Finding | undefined): void => {
+      if (finding !== undefined) found.push(finding);
     };
 
-    const blockAgeMs = clock.wallMs() - Number(status.timestamp);
-    const ofStage = STAGE_PROBLEMS[core.stage()];
-    add(ofStage, blockAgeMs);
-    if (entry?.status === "slashed") add("slashed");
+    const stage = core.stage();
+    const progress = progressOf(status);
+    const sources = ports.sources?.();
+    const clockErrorMs = ports.clockErrorMs?.() ?? clockErrorBySources(progress, sources ?? []);
+    const ofChain = chainFinding(stage, progress, clockErrorMs ?? 0);
+    const ofL1 = l1Health();
+    const ofPeers = peerHealth(status, duty);
+    if (clockErrorMs !== undefined) add(clockFinding(clockErrorMs));
+    add(ofL1.finding);
+    // A node that cannot read L1 does not know whether the committee has appeared there.
+    const isExplained = stage === "without-committee" && ofL1.finding?.code === "l1-silent";
+    if (stage !== "running" && stage !== "catching-up" && !isExplained) add({ code: STAGE_PROBLEMS[stage] });
+    if (entry?.status === "slashed") add({ code: "slashed" });
     const ofSigner = signerProblem(status);
+    const signerFault = ofSigner === "signer-unreachable" ? own?.signerFault?.() : undefined;
     // A validator without a seat loses nothing by waiting for the next epoch.
-    if (ofSigner !== "record-imported" || duty === "member") add(ofSigner);
+    if (ofSigner !== undefined && (ofSigner !== "record-imported" || duty === "member")) {
+      add({ code: ofSigner, detail: signerFault === undefined ? undefined : `The last error was: ${signerFault}.` });
+    }
     const isTransportKeyValid =
       seat === undefined || own === undefined || equalBytes(seat.transportKey, own.transportKey);
-    if (!isTransportKeyValid) add("unknown-transport-key");
-    if (core.isForked) add("fork");
-    else if (["expired", "frozen"].includes(l1.lightClient())) add("light-client");
-    if (duty === "member" && status.peers === 0 && (l1.committee(status.committee)?.members.length ?? 0) > 1)
-      add("no-peers");
-    if (nowMs - l1Ms > L1_SILENT_MS) add("l1-silent", nowMs - l1Ms);
-    // A node without a seat may still be fetching old blocks, which does not mean that the chain has stalled.
-    const isGrowing = nowMs - grewMs <= STALE_MS;
-    if (ofStage === undefined && blockAgeMs > STALE_MS) add(isGrowing ? "catching-up" : "stale", blockAgeMs);
+    if (!isTransportKeyValid) add({ code: "unknown-transport-key" });
+    if (core.isForked) add({ code: "fork" });
+    else if (["expired", "frozen"].includes(l1.lightClient())) add({ code: "light-client" });
+    add(ofPeers.finding);
+    const isStarved = ofChain?.code === "stale" || ofChain?.code === "stuck" || stage === "without-committee";
+    const ofSources = isStarved && duty !== "member" && status.peers === 0 ? sourceFinding(sources, stage) : undefined;
+    add(ofSources);
+    add(ofChain);
 
     if (duty !== "member" || found.length > 0) unblockedSinceMs = nowMs;
     const signedMs = own?.signedMs();
     const silentMs = nowMs - Math.max(signedMs ?? 0, unblockedSinceMs);
     if (duty === "member" && found.length === 0) {
-      if (silentMs > SILENT_MS) add("not-voting", silentMs);
-      else if (signedMs === undefined) add("starting");
+      if (silentMs > SILENT_MS) add({ code: "not-voting", ageMs: silentMs });
+      else if (signedMs === undefined) add({ code: "starting" });
     }
+    const ofGateway = ports.gateway?.();
+    if (!found.some(({ code }) => code === ofGateway?.code)) add(ofGateway);
     const isVoting =
       duty === "member" && isTransportKeyValid && signedMs !== undefined && nowMs - signedMs <= SILENT_MS;
-    const problems = found.map(({ code }) => code).join(", ");
-    if (problems !== logged) {
-      const isLasting = found.some((problem) => problem.isLasting);
-      if (problems === "") logger.info("the node is healthy", { duty });
-      else logger[isLasting ? "error" : "info"]("the node is unhealthy", { duty, problems });
-      logged = problems;
-    }
-    return { duty, ...(entry && { validator: entry.id }), isVoting, problems: found };
+    const health = { duty, ...(entry && { validator: entry.id }), isVoting, problems: found.map(describeProblem) };
+    const general = [...ofL1.warnings, ...(ofPeers.warning === undefined ? [] : [ofPeers.warning])];
+    // The gateways log their own failures.
+    log(health, general);
+    warnings = [...general, ...(ofSources === undefined ? describeSources(sources ?? []) : [])];
+    return health;
   };
+  return Object.assign(check, { warnings: () => warnings });
 }

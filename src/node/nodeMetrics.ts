@@ -5,7 +5,7 @@ import type { Health } from "../api/nodeQueries.ts";
 import type { Clock } from "../runtime/clock.ts";
 import { measureProcess } from "../runtime/processMetrics.ts";
 import type { Core } from "./core.ts";
-import { NODE_PROBLEMS } from "./health.ts";
+import { NODE_PROBLEMS } from "./problems.ts";
 
 export interface NodeMetricsPorts {
   readonly core: Pick<Core, "status" | "sizes">;
@@ -62,7 +62,11 @@ function createGauges(registry: Registry) {
     l1Endpoint: gauge("l1_endpoint_up", "1 while the L1 endpoint responds and keeps up with the others.", ["endpoint"]),
     l1LightClient: gauge("l1_light_client_live", "1 while the light client on L1 is neither frozen nor expired."),
     store: gauge("store_bytes", "Bytes on disk, by part.", ["part"]),
-    sizes: gauge("node_size", "Size of each collection in the node that can grow, by name.", ["what"]),
+    sizes: gauge(
+      "node_size",
+      "Size of each collection in the node that can grow: bytes if its name says so, otherwise entries.",
+      ["what"],
+    ),
   };
 }
 

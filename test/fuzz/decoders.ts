@@ -60,7 +60,7 @@ const GATEWAY_REQUESTS: readonly GatewayRequest.ChannelRequest[] = [
   { type: "restore-payload", height: Height(7n) },
   { type: "metrics" },
   { type: "listening", url: "http://127.0.0.1:8080" },
-  { type: "not-listening", code: "EADDRINUSE" },
+  { type: "not-listening", reason: "EADDRINUSE" },
 ];
 
 const OP_STACK_ENTRIES: readonly OpStackEntry.Entry[] = [

@@ -1,11 +1,24 @@
-import { mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { DatabaseSync } from "node:sqlite";
 
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
 import { NO_PLACE } from "../../src/chain/payloadFiles.ts";
 import { Archive, GENERATION_HEIGHTS, type ArchivedBlock } from "../../src/gateway/archive.ts";
+import { IndexDatabase } from "../../src/gateway/indexDatabase.ts";
+import { removeIndex, type IndexError } from "../../src/gateway/indexFile.ts";
 import * as Proofs from "../../src/lightclient/proofs.ts";
 import * as Payload from "../../src/protocol/Payload.ts";
 import { Epoch, Height, NamespaceId } from "../../src/protocol/scalars.ts";
@@ -167,5 +180,100 @@ describe("archive", () => {
     const third = Archive.open(path);
     expect(third.size).toBe(0n);
     third.close();
+  });
+});
+
+describe("a damaged index", () => {
+  const PAGE_BYTES = 4096;
+  let chain: Chain;
+  beforeEach(async () => {
+    const filled = await fill(5);
+    filled.archive.close();
+    chain = filled.chain;
+  });
+
+  const sql = (text: string) => (): void => {
+    const database = new DatabaseSync(path);
+    database.exec(text);
+    database.close();
+  };
+  const overwrite = (byte: number, from: number, to?: number) => (): void => {
+    writeFileSync(path, readFileSync(path).fill(byte, from, to));
+  };
+
+  it.each<readonly [string, () => void]>([
+    ["zeros", overwrite(0, 0)],
+    ["garbage after the first page", overwrite(0xa5, PAGE_BYTES)],
+    ["a header that forbids writing", overwrite(3, 18, 19)],
+    ["an empty file", () => truncateSync(path, 0)],
+    ["half a file", () => truncateSync(path, statSync(path).size / 2)],
+    ["a read-only file", () => chmodSync(path, 0o444)],
+    ["an unreadable file", () => chmodSync(path, 0)],
+    ["garbage in the log", () => writeFileSync(`${path}-wal`, Buffer.alloc(3 * PAGE_BYTES, 0xa5))],
+    ["garbage in the shared memory", () => writeFileSync(`${path}-shm`, Buffer.alloc(100, 0xa5))],
+    ["a directory in place of the log", () => mkdirSync(`${path}-wal`)],
+    ["a link to nowhere", () => symlinkSync(join(directory, "no", "where"), `${path}-shm`)],
+    ["a missing table", sql("DROP TABLE summaries")],
+    ["a newest block that does not decode", sql("UPDATE blocks SET record = x'00' WHERE height = 5")],
+    ["a newest block that has changed", sql("UPDATE blocks SET hash = zeroblob(32) WHERE height = 5")],
+  ])("is usable after opening: %s", async (_what, spoil) => {
+    spoil();
+    const archive = Archive.open(path);
+    chain.append(payloadOf(6), true);
+    await append(archive, chain, Number(archive.size));
+    expect(archive.blockAt(Height(5n))?.header).toEqual(chain.at(5).header);
+    expect(archive.size).toBe(7n);
+    archive.close();
+  });
+
+  const block2 = (archive: Archive) => archive.blockAt(Height(2n));
+  const grow = (archive: Archive) => (chain.append(payloadOf(6), true), append(archive, chain, 6));
+  it.each<readonly [string, string, (archive: Archive) => unknown]>([
+    ["a missing block", "DELETE FROM blocks WHERE height = 2", block2],
+    [
+      "another block's record",
+      "UPDATE blocks SET record = (SELECT record FROM blocks WHERE height = 1) WHERE height = 2",
+      block2,
+    ],
+    [
+      "a record that does not decode",
+      "UPDATE finalizations SET record = x'ff'",
+      (one) => one.finalization({ kind: "latest" }),
+    ],
+    ["a missing history node", "DELETE FROM history", (one) => one.historyPath(Height(1n), 6n)],
+    ["a missing column", "ALTER TABLE summaries DROP COLUMN record", (one) => one.summaryOf(Height(1n))],
+    ["a row in the way of a write", "INSERT INTO summaries VALUES (6, x'00')", grow],
+  ])("is reported once, by name, when it shows later: %s", async (_what, spoil, use) => {
+    sql(spoil)();
+    const failures: IndexError[] = [];
+    const archive = Archive.open(path, { onFailure: (error) => failures.push(error) });
+    await expect(Promise.resolve(archive).then(use)).rejects.toThrow(`the index ${path} is damaged`);
+    expect(() => archive.epochs()).toThrow("is damaged");
+    expect(failures.map(({ isDamage }) => isDamage)).toEqual([true]);
+    archive.close();
+  });
+
+  it("is kept if it must not be replaced again", () => {
+    overwrite(0xa5, 0)();
+    const onReplace = (error: IndexError): never => {
+      throw error;
+    };
+    expect(() => Archive.open(path, { onReplace })).toThrow(`the index ${path} is damaged`);
+    expect(readFileSync(path)[0]).toBe(0xa5);
+  });
+
+  it("is named if it cannot be replaced", () => {
+    const unreachable = join(directory, "x".repeat(300));
+    expect(() => removeIndex(unreachable)).toThrow(`the index ${unreachable} cannot be replaced`);
+  });
+
+  it("a full disk is not damage", () => {
+    const database = new IndexDatabase(path);
+    const failures: IndexError[] = [];
+    database.onFailure((error) => failures.push(error));
+    database.exec("PRAGMA max_page_count = 1");
+    expect(() => database.run("INSERT INTO tables VALUES (1, zeroblob(100000))")).toThrow("disk is full");
+    expect(failures.map(({ isDamage }) => isDamage)).toEqual([false]);
+    database.close();
   });
 });

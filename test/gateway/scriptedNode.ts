@@ -105,6 +105,10 @@ class ScriptedNode implements GatewayHost {
     return Promise.resolve();
   }
 
+  failed(): Promise<void> {
+    return Promise.resolve();
+  }
+
   metrics(): Promise<string> {
     return Promise.resolve("crema_finalized_height 7\n");
   }

@@ -1,5 +1,7 @@
+import { readFileSync } from "node:fs";
 import { getPriority } from "node:os";
 import { join } from "node:path";
+import { DatabaseSync } from "node:sqlite";
 
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
@@ -74,6 +76,17 @@ describe("a network recovers", { timeout: TIMEOUT_MS }, () => {
     const place = await fetch(`${apiUrl}/v1/namespaces/7/transactions/${hash}`);
     expect(await place.json()).toMatchObject({ kind: "finalized" });
     expect(await (await fetch(`${apiUrl}/metrics`)).text()).toMatch(/^crema_finalized_height \d+$/m);
+
+    // Damage that only a user's request runs into.
+    process.kill(ownGateway(), "SIGKILL");
+    const index = new DatabaseSync(join(layout.nodeDir(name), INDEX_FILE), { timeout: TIMEOUT_MS });
+    index.exec("ALTER TABLE evidence DROP COLUMN record");
+    index.close();
+    await until(
+      "the index is rebuilt",
+      async () => (await fetch(`${apiUrl}/v1/evidence`).catch(() => undefined))?.ok === true,
+    );
+    expect(readFileSync(join(layout.logs, `${name}.log`), "utf8")).toContain("index.sqlite is damaged");
   });
 
   it("RESUME-1, RESUME-5: operators resume the chain over their sockets after L1's light client has expired", async () => {

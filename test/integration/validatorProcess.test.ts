@@ -193,7 +193,8 @@ describe("crema run, as a process", () => {
     expect(second.output()).toContain(String(first.settings["dataDir"]));
     const { keyDir, keyPasswordFile } = first.settings;
     const twin = await validator({ keyDir, keyPasswordFile });
-    expect(await twin.exitCode).not.toBe(0);
+    // The first process could be about to exit.
+    expect(await twin.exitCode).toBe(1);
     expect(twin.output()).toContain("locked: another process is using this key");
     expect(await answers(first.api)).toBe(true);
     first.child.kill("SIGTERM");
@@ -228,6 +229,7 @@ describe("a validator refuses to start and names the invalid setting", () => {
     ],
     ["a missing address book", { addressBook: "/nowhere/addresses.json" }, "/nowhere/addresses.json"],
     ["a missing key directory", { keyDir: "/nowhere/keys" }, "keyDir: key file /nowhere/keys/"],
+    ["a name in place of an address", { listenHost: "validator" }, "listenHost: validator is not an IP address"],
     ["no key directory", { keyDir: "" }, "keyDir is missing"],
     ["no password", { keyPasswordFile: "" }, "keyPasswordFile is missing"],
     ["a missing password", { keyPasswordFile: "/nowhere/password" }, "keyPasswordFile: key file /nowhere/password"],

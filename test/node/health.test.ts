@@ -2,14 +2,22 @@ import { describe, expect, it } from "vitest";
 
 import { describeHealth } from "../../src/cli/health.ts";
 import { ZERO_HASH } from "../../src/crypto/hash.ts";
+import { peerIdFromKey, type DisconnectReason } from "../../src/network/transport.ts";
+import { CHANGES_MAX } from "../../src/node/healthLog.ts";
+import type { Finding } from "../../src/node/problems.ts";
+import { GAIN_MS } from "../../src/node/progress.ts";
+import type { SourceState } from "../../src/node/sourceWatch.ts";
 import type { Committee } from "../../src/protocol/Committee.ts";
 import { CommitteeId, Epoch, Height, ValidatorId, View } from "../../src/protocol/scalars.ts";
 import type { NoSignature } from "../../src/signer/signer.ts";
-import { L1_SILENT_MS, SILENT_MS, STALE_MS, watchHealth, type HealthPorts } from "../../src/node/health.ts";
+import { STALE_MS } from "../../src/node/chainFindings.ts";
+import { ABSENT_MS, SILENT_MS, watchHealth, type HealthPorts } from "../../src/node/health.ts";
+import { L1_SILENT_MS, L1_STALLED_MS } from "../../src/node/l1Watch.ts";
 import { silentLogger, type LogFields, type Logger } from "../../src/runtime/logger.ts";
 import { manualClock } from "../support/manualClock.ts";
 
 const OWN = { publicKey: new Uint8Array(96).fill(1), transportKey: new Uint8Array(32).fill(1) };
+const SOURCE: SourceState = { name: "https://a.example", fault: undefined, isOtherNetwork: false, aheadMs: 0 };
 const START_MS = 1_000_000;
 
 /** The state of a healthy, voting validator. Each test overrides the fields that it cares about. */
@@ -18,7 +26,7 @@ function situation() {
   const said: string[] = [];
   const note = (message: string, { problems = "" }: LogFields = {}): void =>
     void said.push(`${message}: ${String(problems)}`);
-  const logger: Logger = { ...silentLogger, info: note, error: note };
+  const logger: Logger = { ...silentLogger, info: note, warn: note, error: note };
   const seat = {
     validator: ValidatorId(2n),
     key: OWN.publicKey,
@@ -26,7 +34,12 @@ function situation() {
     weight: 1n,
     address: "",
   };
-  const other = { ...seat, validator: ValidatorId(3n), key: new Uint8Array(96) };
+  const other = {
+    ...seat,
+    validator: ValidatorId(3n),
+    key: new Uint8Array(96),
+    transportKey: new Uint8Array(32).fill(3),
+  };
   const now = {
     stage: "running" as ReturnType<HealthPorts["core"]["stage"]>,
     isForked: false,
@@ -43,6 +56,15 @@ function situation() {
     refusal: undefined as NoSignature | undefined,
     isSignerThere: true,
     votes: true,
+    /** By how many blocks the chain grows each second, and by how much the newest one gets younger. */
+    growth: 0n,
+    gainMs: 0,
+    clockErrorMs: undefined as number | undefined,
+    gateway: undefined as Finding | undefined,
+    absent: undefined as DisconnectReason | undefined,
+    sources: [SOURCE] as readonly SourceState[],
+    l1Error: undefined as string | undefined,
+    l1Number: 40n as bigint | undefined,
   };
   let signedMs = clock.monotonicMs();
   const committee = (id: CommitteeId): Committee => ({
@@ -72,7 +94,10 @@ function situation() {
       }),
     },
     l1: {
-      finalized: () => ({ number: 40n, hash: ZERO_HASH }),
+      finalized: () => (now.l1Number === undefined ? undefined : { number: now.l1Number, hash: ZERO_HASH }),
+      get lastError() {
+        return now.l1Error;
+      },
       reachable: () => now.isReachable,
       lightClient: () => now.lightClient,
       committee,
@@ -82,18 +107,31 @@ function situation() {
     clock,
     logger,
     own,
+    clockErrorMs: () => now.clockErrorMs,
+    gateway: () => now.gateway,
+    sources: () => now.sources,
+    peers: () => [
+      {
+        id: peerIdFromKey(other.transportKey),
+        address: "",
+        connected: now.absent === undefined,
+        lastDisconnect: now.absent ?? null,
+      },
+    ],
   };
   const health = watchHealth(ports);
   /** Advances time and polls the health every second, as in a real node. */
   const pass = (ms: number) => {
     for (let passedMs = 0; passedMs < ms; passedMs += 1_000) {
       clock.advance(1_000);
+      now.height += now.growth;
+      now.blockAgeMs -= now.gainMs;
       if (now.votes) signedMs = clock.monotonicMs();
       health();
     }
     return health();
   };
-  return { now, ports, pass, said, watch: (over: Partial<HealthPorts>) => watchHealth({ ...ports, ...over }) };
+  return { now, ports, health, pass, said, watch: (over: Partial<HealthPorts>) => watchHealth({ ...ports, ...over }) };
 }
 
 type Now = ReturnType<typeof situation>["now"];
@@ -204,12 +242,103 @@ describe("a node is ready only while it is healthy", () => {
 
   it("explains what is wrong, for how long, and what to do", () => {
     const { now, pass } = situation();
-    Object.assign(now, { stage: "catching-up", blockAgeMs: 1_400_000, votes: false });
+    Object.assign(now, { stage: "catching-up", blockAgeMs: 2_000_000, growth: 10n, gainMs: 10_000, votes: false });
     pass(60_000);
     expect(describeHealth({ height: Height(700n), ...pass(0) }).split("\n")).toEqual([
       "The node is not ready. Validator 2 is in the committee but is not voting. Its newest block is 700.",
       "- The node is catching up: its newest block is 23 minutes old.",
       "  Wait. If its height stops increasing, check that it can reach the nodes listed in `gateways`.",
     ]);
+  });
+});
+
+describe("a node that is not ready names the cause", () => {
+  const BEHIND = { seats: [], peers: 0, blockAgeMs: 600_000 };
+  const failing = (fault: string, isOtherNetwork = false) => [{ ...SOURCE, fault, isOtherNetwork }];
+
+  it.each<readonly [string, readonly string[], string, Partial<Now>]>([
+    ["a fast clock", ["clock"], "60 seconds fast", { clockErrorMs: 60_000, blockAgeMs: 60_000, growth: 1n }],
+    ["a slow clock", ["clock"], "60 seconds slow", { clockErrorMs: -60_000, blockAgeMs: -60_000, growth: 1n }],
+    ["a slow clock and no blocks", ["stale"], "newest final block", { blockAgeMs: -600_000, gainMs: -1_000 }],
+    [
+      "an observer's fast clock",
+      ["clock"],
+      "10 minutes fast",
+      { ...BEHIND, growth: 1n, sources: [{ ...SOURCE, aheadMs: 600_000 }] },
+    ],
+    ["a source that lags", ["lagging"], "is not catching up", { ...BEHIND, growth: 1n }],
+    ["no progress", ["stuck"], "has stored no block", { ...BEHIND, stage: "catching-up", gainMs: -1_000 }],
+    ["a dead gateway", ["gateway"], "index.sqlite", { gateway: { code: "gateway", detail: "index.sqlite" } }],
+    ["peers on another network", ["no-peers"], "another genesis", { peers: 0, absent: "wrong-genesis" }],
+    ["too few peers", ["no-quorum"], "1 member is running another version", { absent: "wrong-version" }],
+    [
+      "a wrong path",
+      ["no-source", "stale"],
+      "https://a.example responds with HTTP 404",
+      { ...BEHIND, sources: failing("responds with HTTP 404") },
+    ],
+    ["no gateways", ["no-source", "stale"], "`gateways` is not set", { ...BEHIND, sources: [] }],
+    [
+      "an L1 that was never read",
+      ["l1-silent"],
+      "serves chain 5",
+      { stage: "without-committee", isReachable: false, l1Number: undefined, l1Error: "serves chain 5" },
+    ],
+  ])("%s", (_what, codes, text, change) => {
+    const { now, pass } = situation();
+    Object.assign(now, change);
+    const { problems } = pass(2 * GAIN_MS + 5_000);
+    expect(problems.map(({ code }) => code)).toEqual(codes);
+    expect(problems[0]?.message).toContain(text);
+    expect(problems.map(({ remedy }) => remedy).join()).not.toMatch(/wait/i);
+  });
+
+  it("a gateway's time alone raises no problem, and does not blame the clock of a node that is catching up", () => {
+    const { now, pass } = situation();
+    Object.assign(now, { seats: [], growth: 1n, sources: [{ ...SOURCE, aheadMs: 60_000 }] });
+    expect(pass(60_000).problems).toEqual([]);
+    Object.assign(now, { blockAgeMs: 6_000_000, gainMs: 10_000, sources: [SOURCE] });
+    expect(pass(60_000).problems).toMatchObject([{ code: "catching-up" }]);
+  });
+
+  it("gateways of another network need the operator", () => {
+    const { now, pass } = situation();
+    Object.assign(now, BEHIND, { sources: failing("serves another network", true) });
+    expect(pass(1_000).problems[0]).toMatchObject({ code: "no-source", isLasting: true });
+  });
+
+  it("members may be missing for a moment", () => {
+    const { now, pass } = situation();
+    now.absent = "dial-failed";
+    expect(pass(ABSENT_MS).problems).toEqual([]);
+    expect(pass(1_000).problems).toMatchObject([{ code: "no-quorum" }]);
+  });
+
+  it("l1-stalled: L1 responds, but finalizes nothing", () => {
+    const { now, pass } = situation();
+    expect(pass(L1_STALLED_MS).problems).toEqual([]);
+    expect(pass(1_000).problems).toMatchObject([{ code: "l1-stalled" }]);
+    now.l1Number = 41n;
+    expect(pass(1_000).problems).toEqual([]);
+  });
+
+  it("failures that it can live with are warnings", () => {
+    const { now, pass, health } = situation();
+    Object.assign(now, { isReachable: false, l1Error: "history is pruned", sources: failing("does not respond") });
+    expect(describeHealth({ height: Height(7n), ...pass(1_000) }, health.warnings()).split("\n")).toEqual([
+      "The node is ready. Validator 2 is voting in the committee. Its newest block is 7.",
+      "Warning: L1 could not be read: history is pruned.",
+      "Warning: The gateway https://a.example does not respond.",
+    ]);
+    expect(pass(L1_SILENT_MS).problems[0]?.message).toContain("history is pruned");
+  });
+
+  it("a problem that comes and goes does not flood the log", () => {
+    const { now, pass, said } = situation();
+    for (let second = 0; second < 50; second++) {
+      now.peers = second % 2;
+      pass(1_000);
+    }
+    expect(said).toHaveLength(CHANGES_MAX);
   });
 });

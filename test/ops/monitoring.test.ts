@@ -1,3 +1,4 @@
+import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -15,7 +16,7 @@ import { readRunbook } from "../../src/gateway/runbook.ts";
 import { createMetrics as createSignerMetrics } from "../../src/opstack/bond/metrics.ts";
 import { createMetrics as createSidecarMetrics } from "../../src/opstack/sidecar/metrics.ts";
 import { createConsensusMetrics, measuredSigner } from "../../src/node/consensusMetrics.ts";
-import { NODE_PROBLEMS } from "../../src/node/health.ts";
+import { NODE_PROBLEMS } from "../../src/node/problems.ts";
 import { registerNodeMetrics } from "../../src/node/nodeMetrics.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 import { metricsOf } from "./promql.ts";
@@ -187,6 +188,18 @@ describe("alerts and dashboards query only existing metrics", () => {
       expect(labels.filter((label) => ADDED.includes(label))).toEqual([]);
     }
   });
+
+  it.runIf(spawnSync("promtool", ["--version"]).error === undefined)(
+    "promtool accepts all of our own metrics",
+    async () => {
+      for (const registry of registries()) {
+        const input = await registry.metrics();
+        const { stdout, stderr } = spawnSync("promtool", ["check", "metrics"], { input, encoding: "utf8" });
+        // The client library names the metrics of Node.js itself.
+        expect((stdout + stderr).split("\n").filter((line) => line !== "" && !line.startsWith("nodejs_"))).toEqual([]);
+      }
+    },
+  );
 
   it("panel ids are unique", () => {
     for (const { panels } of boards) expect(new Set(panels.map(({ id }) => id)).size).toBe(panels.length);
