@@ -142,7 +142,8 @@ groups:
       - alert: CremaFinalityStalled
         expr: >-
           time() - max(
-            crema_finalized_timestamp_seconds unless on (instance) crema_problem{problem=~"starting|catching-up"} == 1
+            crema_finalized_timestamp_seconds
+            unless on (instance) crema_problem{problem=~"starting|catching-up|lagging|stuck"} == 1
           ) > 60
         for: 1m
         labels:
@@ -168,6 +169,24 @@ groups:
         annotations:
           summary: "a gateway is serving stale blocks"
           runbook_url: http://127.0.0.1:8080/runbook/CremaGatewayBehind
+      - alert: CremaGatewayFailing
+        expr: >-
+          max_over_time(crema_problem{problem="gateway"}[5m]) == 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "a node's gateway keeps failing"
+          runbook_url: http://127.0.0.1:8080/runbook/CremaGatewayFailing
+      - alert: CremaClockWrong
+        expr: >-
+          crema_problem{problem="clock"} == 1
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "a node's clock is wrong"
+          runbook_url: http://127.0.0.1:8080/runbook/CremaClockWrong
       - alert: CremaFinalitySlow
         expr: >-
           histogram_quantile(0.99, sum by (le) (rate(crema_finality_seconds_bucket[10m]))) > 5

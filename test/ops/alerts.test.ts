@@ -22,7 +22,7 @@ import type { EngineObserver } from "../../src/engine/engine.ts";
 import type { LightClientState } from "../../src/l1/l1View.ts";
 import { measureLag } from "../../src/gateway/lagMetrics.ts";
 import { createConsensusMetrics, measuredSigner } from "../../src/node/consensusMetrics.ts";
-import type { NodeProblem } from "../../src/node/health.ts";
+import type { NodeProblem } from "../../src/node/problems.ts";
 import { registerNodeMetrics } from "../../src/node/nodeMetrics.ts";
 import { createMetrics as createSignerMetrics, type Metrics as SignerMetrics } from "../../src/opstack/bond/metrics.ts";
 import * as Genesis from "../../src/protocol/Genesis.ts";
@@ -141,6 +141,8 @@ const FAULTS: readonly (readonly [alert: string, what: string, fault: Fault, oth
   ["CremaNodeNotReady", "a node is catching up", { finalizes: false, problems: ["catching-up"] }, ["CremaL1OutOfStep"]],
   ["CremaGatewayBehind", "the index is being filled", { missingBlocks: 17n }],
   ["CremaGatewayBehind", "the node is frozen", { silentMs: 31_000 }],
+  ["CremaGatewayFailing", "the gateway keeps dying", { problems: ["gateway"] }, ["CremaNodeNotReady"]],
+  ["CremaClockWrong", "the clock is a minute slow", { problems: ["clock"] }, ["CremaNodeNotReady"]],
   ["CremaFinalitySlow", "blocks take 9 seconds", { finalityMs: 9_000 }],
   ["CremaLeaderMisses", "the validator's views are nullified", { event: ({ observe }) => observe(givenUp, 0) }],
   ["CremaNotVoting", "nobody knows why", { votes: false, problems: ["not-voting"] }, ["CremaNodeNotReady"]],
