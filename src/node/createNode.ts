@@ -1,3 +1,4 @@
+import { existsSync, statSync } from "node:fs";
 import { isIP } from "node:net";
 import { join } from "node:path";
 
@@ -121,6 +122,9 @@ class Parts {
 export function createNode(config: NodeConfig, role: Role, ports: NodePorts): Node {
   if (role === "observer" && config.gateways === null) {
     throw new ConfigError(["gateways is missing: an observer gets its blocks from other nodes' gateways"]);
+  }
+  if (existsSync(config.dataDir) && !statSync(config.dataDir).isDirectory()) {
+    throw new ConfigError([`dataDir: ${config.dataDir} is not a directory`]);
   }
   const cluster = readClusterFile(config.clusterFile);
   const book = readAddressBook(config.addressBook);

@@ -230,6 +230,7 @@ describe("a validator refuses to start and names the invalid setting", () => {
     ["a missing address book", { addressBook: "/nowhere/addresses.json" }, "/nowhere/addresses.json"],
     ["a missing key directory", { keyDir: "/nowhere/keys" }, "keyDir: key file /nowhere/keys/"],
     ["a name in place of an address", { listenHost: "validator" }, "listenHost: validator is not an IP address"],
+    ["a file in place of the data directory", { dataDir: process.execPath }, "is not a directory"],
     ["no key directory", { keyDir: "" }, "keyDir is missing"],
     ["no password", { keyPasswordFile: "" }, "keyPasswordFile is missing"],
     ["a missing password", { keyPasswordFile: "/nowhere/password" }, "keyPasswordFile: key file /nowhere/password"],
