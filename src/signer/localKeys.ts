@@ -13,6 +13,8 @@ import { readVotingKey, votingKeyNumbers, type VotingKey } from "./validatorKeys
 /** How often the directory is checked for new keys and replaced records. */
 export const RELOAD_MS = 5_000;
 
+const LOST_RECORD_REMEDY = "never restore a record: run `crema keys new-record`, or `crema keys replace voting`";
+
 export interface LocalKeysOptions {
   readonly fileSystem: FileSystem;
   readonly directory: string;
@@ -108,7 +110,7 @@ class KeyDirectory implements LocalKeys {
       return true;
     } catch (error) {
       if (!isLost(error)) throw error;
-      this.#logOnce("a voting key cannot sign: its signing record is lost", error);
+      this.#logOnce("a voting key cannot sign: its signing record is lost", error, LOST_RECORD_REMEDY);
       return false;
     }
   }
@@ -125,10 +127,10 @@ class KeyDirectory implements LocalKeys {
   }
 
   /** Logs an error only once, although the cause is checked every few seconds. */
-  #logOnce(message: string, error: unknown): void {
+  #logOnce(message: string, error: unknown, remedy?: string): void {
     if (this.#lastLoggedError === String(error)) return;
     this.#lastLoggedError = String(error);
-    this.#options.logger.error(message, { error });
+    this.#options.logger.error(message, remedy === undefined ? { error } : { error, remedy });
   }
 
   async close(): Promise<void> {

@@ -10,7 +10,7 @@ import * as Vote from "../protocol/Vote.ts";
 import { messageOf } from "../runtime/errors.ts";
 import type { FileSystem } from "../storage/fileSystem.ts";
 import type { WriteAheadLog } from "../storage/writeAheadLog.ts";
-import { createRecordFiles, openRecordFiles, ProtectionRecordError } from "./recordFiles.ts";
+import { createRecordFiles, openRecordFiles, ProtectionRecordError, type RecordLog } from "./recordFiles.ts";
 import { fresh, note, VIEWS_MAX, type Disabled, type Protection } from "./slashingProtection.ts";
 
 /**
@@ -136,7 +136,7 @@ function assertBelongsTo(state: Protection, expected: ProtectedKey, directory: s
   }
 }
 
-function start(log: WriteAheadLog, loaded: Loaded): ProtectionRecord {
+function start(log: RecordLog, loaded: Loaded): ProtectionRecord {
   let { entries } = loaded;
   const { state, identity } = loaded;
   async function compact(): Promise<void> {
@@ -148,8 +148,9 @@ function start(log: WriteAheadLog, loaded: Loaded): ProtectionRecord {
   return {
     state,
     add: async (message) => {
-      note(state, message);
+      // If the log refuses the entry, the state must not claim that it is recorded.
       log.append(entry(message));
+      note(state, message);
       entries++;
       if (entries >= ENTRIES_BEFORE_SNAPSHOT) await compact();
       else await log.sync();

@@ -1,12 +1,15 @@
 import { FileSystemError, type FileSystem } from "../storage/fileSystem.ts";
 import { WriteAheadLog, WriteAheadLogCorruptError, type WriteAheadLogOptions } from "../storage/writeAheadLog.ts";
+import { findRollback, followLog, MARKER, MARKER_TEXT, removeWitnesses } from "./recordWitness.ts";
 
 /**
- * A slashing-protection record consists of a write-ahead log and a marker file. The log stores the marker's file system
- * identity, which makes it possible to detect a copy or a restored backup. Either may be out of date.
+ * A slashing-protection record consists of a write-ahead log, a marker file and a witness. The log stores the marker's
+ * file system identity, which reveals a copy of the directory. `recordWitness.ts` reveals a backup that was restored
+ * into the original directory. Either may lack the latest signatures.
  */
 
-const MARKER = "record.id";
+/** The log of an open record. Once `sync` has resolved, a restore that removes the entries so far is detected. */
+export type RecordLog = Pick<WriteAheadLog, "append" | "sync" | "truncateBelow" | "close">;
 
 /**
  * `copied` means that the files were restored from a backup or moved without an export. `locked` means that another
@@ -75,13 +78,15 @@ export async function createRecordFiles(
   const log = await openLog(fileSystem, directory, options);
   try {
     if (log.nextIndex > 0) throw new ProtectionRecordError("exists", directory, "a record is never replaced");
+    await removeWitnesses(fileSystem, directory);
     const marker = await fileSystem.open(`${directory}/${MARKER}`, "create");
-    await marker.write(Buffer.from("Moving this directory disables the signer: export and import instead.\n"), 0);
+    await marker.write(Buffer.from(MARKER_TEXT), 0);
     await marker.sync();
     await marker.close();
     await fileSystem.syncDirectory(directory);
     log.append(first(await fileSystem.identity(`${directory}/${MARKER}`)));
     await log.sync();
+    await followLog(fileSystem, directory, log);
   } finally {
     await log.close();
   }
@@ -96,7 +101,7 @@ export async function openRecordFiles<T extends { readonly identity: string }>(
   directory: string,
   options: WriteAheadLogOptions,
   load: (log: WriteAheadLog) => Promise<T | undefined>,
-): Promise<{ readonly log: WriteAheadLog; readonly loaded: T }> {
+): Promise<{ readonly log: RecordLog; readonly loaded: T }> {
   if (!(await hasRecordFiles(fileSystem, directory))) {
     throw new ProtectionRecordError("missing", directory, "this key has no record, so what it signed is unknown");
   }
@@ -107,9 +112,32 @@ export async function openRecordFiles<T extends { readonly identity: string }>(
     if (!(await fileSystem.matchesIdentity(`${directory}/${MARKER}`, loaded.identity))) {
       throw new ProtectionRecordError("copied", directory, "restored or moved; use export and import");
     }
-    return { log, loaded };
+    const rollback = await findRollback(fileSystem, directory, log);
+    if (rollback !== undefined) {
+      throw new ProtectionRecordError("copied", directory, `restored from a backup, or cut short: ${rollback}`);
+    }
+    return { log: witnessed(log, await followLog(fileSystem, directory, log)), loaded };
   } catch (error) {
-    await log.close();
+    // A node tries a lost record every few seconds, and each `close` would make it longer.
+    await log.release();
     throw error;
   }
+}
+
+function witnessed(log: WriteAheadLog, advance: (length: number) => Promise<void>): RecordLog {
+  async function sync(): Promise<void> {
+    const length = log.nextIndex;
+    await log.sync();
+    await advance(length);
+  }
+  return {
+    append: (bytes) => log.append(bytes),
+    sync,
+    truncateBelow: (index) => log.truncateBelow(index),
+    close: async () => {
+      // The witness must be at rest before the lock is released. Whoever appended an entry has been told of a failure.
+      await sync().catch(() => advance(0).catch(() => undefined));
+      await log.close();
+    },
+  };
 }

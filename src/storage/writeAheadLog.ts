@@ -163,6 +163,11 @@ export class WriteAheadLog {
     return this.#segments[0]?.firstIndex ?? this.#nextIndex;
   }
 
+  /** The first index of the segment that is being written. Its file is durable. */
+  get newestSegment(): number {
+    return this.#segments.at(-1)?.firstIndex ?? this.#nextIndex;
+  }
+
   /**
    * Appends a record and returns its index. It is durable once a later `sync` resolves, and must not be changed until then. Throws
    * `WriteAheadLogFullError`, and `WriteAheadLogFailedError` after a failure.
@@ -240,6 +245,12 @@ export class WriteAheadLog {
       await this.#handle.close();
       await this.#unlock();
     }
+  }
+
+  /** Closes a log that was only read, and writes nothing to it. */
+  async release(): Promise<void> {
+    this.#closed = true;
+    await this.#handle.close().finally(this.#unlock);
   }
 
   #exclusive(work: () => Promise<void>): Promise<void> {
@@ -404,5 +415,7 @@ async function repairLastSegment(
   // Sync even if nothing was truncated: the records may exist only in the disk cache, and from now on they are treated
   // as durable.
   await handle.sync();
+  // The same goes for the file's name, if the last process was killed just after creating it.
+  await fileSystem.syncDirectory(directory);
   return { handle, size: scan.end, nextIndex: scan.nextIndex, tornBytes: file.length - scan.end };
 }

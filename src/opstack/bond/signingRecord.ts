@@ -3,7 +3,13 @@ import { Writer } from "../../codec/writer.ts";
 import { fromHex, toHex, type Hex } from "../../codec/hex.ts";
 import { hashBytes, hashFromBytes, ZERO_HASH, type Hash } from "../../crypto/hash.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
-import { createRecordFiles, openRecordFiles, ProtectionRecordError } from "../../signer/recordFiles.ts";
+import {
+  createRecordFiles,
+  isLost,
+  openRecordFiles,
+  ProtectionRecordError,
+  type RecordLog,
+} from "../../signer/recordFiles.ts";
 import type { FileSystem } from "../../storage/fileSystem.ts";
 import type { WriteAheadLog } from "../../storage/writeAheadLog.ts";
 import type { BlockId } from "../chain/entry.ts";
@@ -36,7 +42,7 @@ export interface SigningRecord {
    * signed.
    */
   claim(block: BlockId): Promise<boolean>;
-  /** Makes sure that no block up to this number is ever signed. */
+  /** Makes sure that no block up to this number is ever signed. That is on disk when the promise resolves. */
   closeUpTo(number: bigint): Promise<void>;
   close(): Promise<void>;
 }
@@ -44,6 +50,7 @@ export interface SigningRecord {
 const FORMAT_VERSION = 1;
 const LOG = { segmentBytes: 256 * 1024 };
 const IDENTITY_BYTES_MAX = 128;
+const LOST_RECORD_REMEDY = "Never restore a record: make a new one in an empty directory with `crema op-signer record`";
 
 interface Loaded extends Signatory {
   readonly signed: Signed;
@@ -98,6 +105,9 @@ export async function openSigningRecord(
     const found = await newest(opened, directory);
     if (found !== undefined) requireSame(found, signatory, directory);
     return found;
+  }).catch((error: unknown) => {
+    if (isLost(error)) error.message += `. ${LOST_RECORD_REMEDY}`;
+    throw error;
   });
   return start(log, loaded);
 }
@@ -126,12 +136,13 @@ function requireSame(found: Signatory, signatory: Signatory, directory: string):
   }
 }
 
-function start(log: WriteAheadLog, loaded: Loaded): SigningRecord {
+function start(log: RecordLog, loaded: Loaded): SigningRecord {
   let { signed } = loaded;
 
   async function note(next: Signed): Promise<void> {
+    // If the log refuses the entry, `signed` must not claim that it is recorded.
+    const index = log.append(encode({ ...loaded, signed: next }));
     signed = next;
-    const index = log.append(encode({ ...loaded, signed }));
     await log.sync();
     await log.truncateBelow(index);
   }
@@ -155,6 +166,8 @@ function start(log: WriteAheadLog, loaded: Loaded): SigningRecord {
     },
     closeUpTo: async (number) => {
       if (signed.number === undefined || signed.number < number) await note({ number, hash: undefined });
+      // An earlier call may still be writing, or may have failed to.
+      else await log.sync();
     },
     close: () => log.close(),
   };

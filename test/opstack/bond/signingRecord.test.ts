@@ -43,6 +43,19 @@ describe("BOND-2: the signing record", () => {
     expect(await record.claim(blockId(8n))).toBe(true);
   });
 
+  it("does not report a number as closed or claimed after a failed sync", async () => {
+    const disk = await made();
+    const record = await open(disk);
+    disk.failsSync = true;
+    await expect(record.closeUpTo(7n)).rejects.toBeInstanceOf(WriteAheadLogFailedError);
+    disk.failsSync = false;
+    await expect(record.closeUpTo(7n)).rejects.toBeInstanceOf(WriteAheadLogFailedError);
+    for (let attempt = 0; attempt < 2; attempt++) {
+      await expect(record.claim(blockId(8n))).rejects.toBeInstanceOf(WriteAheadLogFailedError);
+    }
+    expect(record.signed.number).toBe(7n);
+  });
+
   it("prevents signing if it is missing, copied or restored from a backup", async () => {
     const disk = await made();
     await expect(open(disk, "elsewhere")).rejects.toMatchObject({ fault: "missing" });
@@ -51,6 +64,7 @@ describe("BOND-2: the signing record", () => {
     disk.removeDirectory("record");
     disk.copy("backup", "record");
     await expect(open(disk)).rejects.toMatchObject({ fault: "copied" });
+    await expect(open(disk)).rejects.toThrow("crema op-signer record");
     await expect(createSigningRecord(disk.fileSystem, "record", signatory, 9n)).rejects.toMatchObject({
       fault: "exists",
     });
