@@ -19,6 +19,7 @@ import {
   type Position,
 } from "./payloadFiles.ts";
 import * as Records from "./records.ts";
+import { damage, decodeRecord, readRecord } from "./storedRecord.ts";
 
 /** The maximum number of blocks that callers pass to `append` at once. */
 export const APPEND_BLOCKS_MAX = 1024;
@@ -28,6 +29,8 @@ export const ROLLBACK_BLOCKS_MAX = 1024;
 export const FRONTIER_HEIGHTS = 1024n;
 /** How many payloads of unfinalized blocks are tracked. The oldest are evicted first. */
 export const CANDIDATES_MAX = 65_536;
+/** How many of the newest blocks `check` reads. */
+const CHECKED_BLOCKS = 1024n;
 
 /** GENESIS-2: the data directory belongs to another chain, so its votes must not be used in this one. */
 export class OtherChainError extends Error {
@@ -62,6 +65,8 @@ export class ChainStore {
   readonly #candidates = new Map<Hash, Candidate>();
   #tip: Records.Tip | undefined;
   #resumes: Records.TakenResume[] = [];
+  /** Counts the starts and ends of rollbacks, so it is odd during one. */
+  #rollbacks = 0;
 
   private constructor(store: Store, payloads: PayloadFiles, genesis: Header.Header) {
     this.#store = store;
@@ -72,18 +77,45 @@ export class ChainStore {
 
   static async open(store: Store, payloads: PayloadFiles, genesis: Header.Header): Promise<ChainStore> {
     const chain = new ChainStore(store, payloads, genesis);
+    chain.#tip = await readRecord(store, Records.tip, Keys.tip);
     const stored = (await chain.blockAt(GENESIS_HEIGHT))?.header;
     if (stored === undefined) await chain.#writeGenesis();
     else if (Header.hash(stored) !== Header.hash(genesis)) {
       throw new OtherChainError(Header.hash(stored), Header.hash(genesis));
     }
-    const tip = await store.get(Keys.tip);
-    chain.#tip = tip === undefined ? undefined : Records.tip.decode(tip);
+    await chain.#checkTip();
     const resumes = store.range(Keys.restOfTable(Keys.resume(Epoch(0n))));
-    for await (const { value } of resumes) chain.#resumes.push(Records.resume.decode(value));
+    for await (const entry of resumes) chain.#resumes.push(decodeRecord(store, Records.resume, entry));
     await chain.#findCandidates();
     await chain.evidenceStore.open();
     return chain;
+  }
+
+  /** HEAL-2: reads what a node needs for its start. Throws `StoreCorruptError`. */
+  static async check(store: Store, payloads: PayloadFiles): Promise<void> {
+    const genesis = await readRecord(store, Records.block, Keys.block(GENESIS_HEIGHT));
+    if (genesis === undefined) {
+      if ((await store.get(Keys.tip)) === undefined) return;
+      throw damage(store, Keys.block(GENESIS_HEIGHT), "genesis is missing");
+    }
+    const chain = await ChainStore.open(store, payloads, genesis.header);
+    await chain.fork();
+    await chain.lightClient();
+    const { committee, nextCommittee } = chain.tip?.header ?? genesis.header;
+    for (const id of [committee, nextCommittee]) await chain.committee(id);
+    const from = Height(chain.height > CHECKED_BLOCKS ? chain.height - CHECKED_BLOCKS : 0n);
+    const blocks = chain.blocks(from, chain.height);
+    while ((await blocks.next()).done !== true);
+  }
+
+  /** The tip and its block are written together, so they must agree. */
+  async #checkTip(): Promise<void> {
+    const newest = { ...Keys.restOfTable(Keys.block(GENESIS_HEIGHT)), reverse: true, limit: 1 };
+    for await (const entry of this.#store.range(newest)) {
+      const { header } = decodeRecord(this.#store, Records.block, entry);
+      if (Header.hash(header) === Header.hash(this.#tip?.header ?? this.genesis)) return;
+      throw damage(this.#store, Keys.tip, `the tip is not the newest block, whose height is ${String(header.height)}`);
+    }
   }
 
   async #writeGenesis(): Promise<void> {
@@ -96,8 +128,7 @@ export class ChainStore {
    * Finds the payloads of unfinalized blocks after a restart. A logged verdict is ignored if its payload is missing.
    */
   async #findCandidates(): Promise<void> {
-    const position = await this.#store.get(Keys.unsettled);
-    const from = position === undefined ? { file: 0, offset: 0 } : Records.position.decode(position);
+    const from = (await readRecord(this.#store, Records.position, Keys.unsettled)) ?? { file: 0, offset: 0 };
     for await (const { block, epoch, view, place } of this.#payloads.find(from)) {
       if ((await this.heightOf(block)) === undefined)
         this.#note(block, { epoch, view, from: place, place, saving: Promise.resolve(place) });
@@ -219,26 +250,46 @@ export class ChainStore {
     if (operations.length > 0) await this.#store.batch(operations, { sync });
   }
 
-  async certificate(epoch: Epoch, view: View, kind: VoteKind): Promise<Certificate.Certificate | undefined> {
-    const bytes = await this.#store.get(Keys.certificate(epoch, view, kind));
-    return bytes === undefined ? undefined : Records.certificate.decode(bytes);
+  certificate(epoch: Epoch, view: View, kind: VoteKind): Promise<Certificate.Certificate | undefined> {
+    return readRecord(this.#store, Records.certificate, Keys.certificate(epoch, view, kind));
   }
 
   async blockAt(height: Height): Promise<Records.FinalBlock | undefined> {
-    const bytes = await this.#store.get(Keys.block(height));
-    return bytes === undefined ? undefined : Records.block.decode(bytes);
+    const noteMissing = this.#watchForGap();
+    const block = await readRecord(this.#store, Records.block, Keys.block(height));
+    if (block === undefined) noteMissing(height);
+    return block;
+  }
+
+  /**
+   * Call this before a read, and call the result with a height that the read did not find. It throws if that block was
+   * stored the whole time, because then the database has lost it.
+   */
+  #watchForGap(): (missing: bigint) => void {
+    const [top, rollbacks] = [this.#tip?.header.height, this.#rollbacks];
+    return (missing) => {
+      if (top === undefined || missing > top || rollbacks !== this.#rollbacks || rollbacks % 2 === 1) return;
+      throw damage(this.#store, Keys.block(Height(missing)), `block ${String(missing)} is missing`);
+    };
   }
 
   /** The stored blocks in an inclusive range of heights. */
   async *blocks(from: Height, to: Height): AsyncGenerator<Records.FinalBlock> {
     const range = { start: Keys.block(from), end: Keys.block(Height(to + 1n)) };
-    for await (const { value } of this.#store.range(range)) yield Records.block.decode(value);
+    const noteMissing = this.#watchForGap();
+    let next: bigint = from;
+    for await (const entry of this.#store.range(range)) {
+      const block = decodeRecord(this.#store, Records.block, entry);
+      if (block.header.height !== next) noteMissing(next);
+      next = block.header.height + 1n;
+      yield block;
+    }
+    if (next <= to) noteMissing(next);
   }
 
   /** Returns undefined if the block is not in this node's final chain. */
-  async heightOf(hash: Hash): Promise<Height | undefined> {
-    const bytes = await this.#store.get(Keys.height(hash));
-    return bytes === undefined ? undefined : Records.height.decode(bytes);
+  heightOf(hash: Hash): Promise<Height | undefined> {
+    return readRecord(this.#store, Records.height, Keys.height(hash));
   }
 
   /** Undefined if the payload was never saved, was pruned, or is damaged. */
@@ -263,8 +314,9 @@ export class ChainStore {
       reverse: highest,
       limit: 1,
     };
-    for await (const { key, value } of this.#store.range(range)) {
-      return { height: Height(Keys.numberOf(key)), certificate: Records.certificate.decode(value) };
+    for await (const entry of this.#store.range(range)) {
+      const certificate = decodeRecord(this.#store, Records.certificate, entry);
+      return { height: Height(Keys.numberOf(entry.key)), certificate };
     }
     return undefined;
   }
@@ -272,12 +324,11 @@ export class ChainStore {
   /** All finalizations in an inclusive range of heights. */
   async *finalizations(from: Height, to: Height): AsyncGenerator<Certificate.Certificate> {
     const range = { start: Keys.finalization(from), end: Keys.finalization(Height(to + 1n)) };
-    for await (const { value } of this.#store.range(range)) yield Records.certificate.decode(value);
+    for await (const entry of this.#store.range(range)) yield decodeRecord(this.#store, Records.certificate, entry);
   }
 
-  async handoverHeight(epoch: Epoch): Promise<Height | undefined> {
-    const bytes = await this.#store.get(Keys.handover(epoch));
-    return bytes === undefined ? undefined : Records.height.decode(bytes);
+  handoverHeight(epoch: Epoch): Promise<Height | undefined> {
+    return readRecord(this.#store, Records.height, Keys.handover(epoch));
   }
 
   async saveCommittee(committee: Committee.Committee): Promise<void> {
@@ -285,9 +336,8 @@ export class ChainStore {
     await this.#store.batch([put(Keys.committee(committee.id), value)], { sync: true });
   }
 
-  async committee(id: CommitteeId): Promise<Committee.Committee | undefined> {
-    const bytes = await this.#store.get(Keys.committee(id));
-    return bytes === undefined ? undefined : Records.committee.decode(bytes);
+  committee(id: CommitteeId): Promise<Committee.Committee | undefined> {
+    return readRecord(this.#store, Records.committee, Keys.committee(id));
   }
 
   /**
@@ -295,6 +345,11 @@ export class ChainStore {
    * shorter chain.
    */
   async rollback(to: Height): Promise<void> {
+    this.#rollbacks++;
+    await this.#removeAbove(to).finally(() => this.#rollbacks++);
+  }
+
+  async #removeAbove(to: Height): Promise<void> {
     for (let old = this.#tip; old !== undefined && old.header.height > to; old = this.#tip) {
       const lowest = old.header.height - BigInt(ROLLBACK_BLOCKS_MAX);
       const next = Height(lowest > to ? lowest : to);
@@ -314,7 +369,8 @@ export class ChainStore {
 
   async #tipAt(height: Height): Promise<Records.Tip | undefined> {
     if (height === GENESIS_HEIGHT) return undefined;
-    const { header } = expectPresent(await this.blockAt(height), `the block at rollback height ${String(height)}`);
+    const header = (await this.blockAt(height))?.header;
+    if (header === undefined) throw damage(this.#store, Keys.block(height), `block ${String(height)} is missing`);
     const found = await this.finalization(height, height, false);
     return { header, certificate: found?.certificate, history: await this.#historyAt(height) };
   }
@@ -323,8 +379,8 @@ export class ChainStore {
   async #historyAt(height: Height): Promise<History.History> {
     const range = { start: Keys.frontier(GENESIS_HEIGHT), end: Keys.frontier(Height(height + 1n)) };
     let history = History.EMPTY;
-    for await (const { value } of this.#store.range({ ...range, reverse: true, limit: 1 })) {
-      history = Records.history.decode(value);
+    for await (const entry of this.#store.range({ ...range, reverse: true, limit: 1 })) {
+      history = decodeRecord(this.#store, Records.history, entry);
     }
     for await (const { header } of this.blocks(Height(history.size), height)) {
       history = History.append(history, Header.hash(header));
@@ -360,8 +416,7 @@ export class ChainStore {
   }
 
   async fork(): Promise<Records.Fork | undefined> {
-    const bytes = await this.#store.get(Keys.fork);
-    const fork = bytes === undefined ? undefined : Records.fork.decode(bytes);
+    const fork = await readRecord(this.#store, Records.fork, Keys.fork);
     return fork === undefined || this.#isEnded(fork) ? undefined : fork;
   }
 
@@ -375,9 +430,8 @@ export class ChainStore {
     await this.#store.batch([put(Keys.lightClient, value)], { sync: true });
   }
 
-  async lightClient(): Promise<Records.KnownLightClientState | undefined> {
-    const bytes = await this.#store.get(Keys.lightClient);
-    return bytes === undefined ? undefined : Records.lightClient.decode(bytes);
+  lightClient(): Promise<Records.KnownLightClientState | undefined> {
+    return readRecord(this.#store, Records.lightClient, Keys.lightClient);
   }
 
   /** Deletes the payload files that have only blocks below a height. */
@@ -385,7 +439,7 @@ export class ChainStore {
     const operations: Operation[] = [];
     let last: number | undefined;
     for await (const { key, value } of this.#store.range(Keys.restOfTable(Keys.payloadFile(0)))) {
-      if (Records.height.decode(value) >= below) break;
+      if (decodeRecord(this.#store, Records.height, { key, value }) >= below) break;
       last = Number(Keys.numberOf(key));
       operations.push({ kind: "delete", key });
     }

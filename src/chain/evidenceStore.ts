@@ -3,6 +3,7 @@ import type * as Evidence from "../protocol/Evidence.ts";
 import { put, type Store } from "../storage/store.ts";
 import * as Keys from "./chainKeys.ts";
 import * as Records from "./records.ts";
+import { decodeRecord } from "./storedRecord.ts";
 
 /**
  * How many pieces of evidence are kept per validator. One is enough to slash it, and it can produce more at no cost.
@@ -30,7 +31,7 @@ export class EvidenceStore {
   async open(): Promise<void> {
     for await (const { key, value } of this.#store.range(Keys.restOfTable(Keys.evidence(0)))) {
       this.#count = Number(Keys.numberOf(key)) + 1;
-      this.#charge(Records.evidence.decode(value));
+      this.#charge(decodeRecord(this.#store, Records.evidence, { key, value }));
     }
   }
 
@@ -59,7 +60,10 @@ export class EvidenceStore {
     if (from >= this.#count) return found;
     const range = { ...Keys.restOfTable(Keys.evidence(from)), limit };
     for await (const { key, value } of this.#store.range(range)) {
-      found.push({ number: Number(Keys.numberOf(key)), evidence: Records.evidence.decode(value) });
+      found.push({
+        number: Number(Keys.numberOf(key)),
+        evidence: decodeRecord(this.#store, Records.evidence, { key, value }),
+      });
     }
     return found;
   }

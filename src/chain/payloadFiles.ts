@@ -89,19 +89,20 @@ export function payloadReader(files: FileSystem, directory: string): PayloadRead
   };
 }
 
+/** HEAL-1: a lost file is no worse than a pruned one. */
+function ignoreMissing(error: unknown): undefined {
+  if (!(error instanceof FileSystemError) || error.fault !== "missing") throw error;
+  return undefined;
+}
+
 async function readFrom(
   files: FileSystem,
   path: string,
   offset: number,
   length: number,
 ): Promise<Uint8Array | undefined> {
-  let file: FileHandle;
-  try {
-    file = await files.open(path, "read");
-  } catch (error) {
-    if (error instanceof FileSystemError && error.fault === "missing") return undefined;
-    throw error;
-  }
+  const file = await files.open(path, "read").catch(ignoreMissing);
+  if (file === undefined) return undefined;
   try {
     return await file.read(offset, length);
   } finally {
@@ -225,7 +226,7 @@ class Appender implements PayloadFiles {
   async prune(last: number): Promise<void> {
     const old = this.#numbers.filter((number) => number <= last && number !== this.#end.file);
     this.#numbers = this.#numbers.filter((number) => !old.includes(number));
-    for (const number of old) await this.#files.remove(pathOf(this.#directory, number));
+    for (const number of old) await this.#files.remove(pathOf(this.#directory, number)).catch(ignoreMissing);
   }
 
   async close(): Promise<void> {

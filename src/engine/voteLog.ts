@@ -2,8 +2,9 @@ import type { JournalRecord, Persist } from "../consensus/output.ts";
 import type * as Certificate from "../protocol/Certificate.ts";
 import { Epoch, View } from "../protocol/scalars.ts";
 import type { ChainStore } from "../chain/chainStore.ts";
+import { silentLogger, type Logger } from "../runtime/logger.ts";
 import type { WriteAheadLog } from "../storage/writeAheadLog.ts";
-import { voteLogEntry } from "./voteLogEntry.ts";
+import { voteLogEntry, type VoteLogEntry } from "./voteLogEntry.ts";
 
 /** Buffered certificates are flushed to the store once there are this many. */
 export const UNARCHIVED_MAX = 4_096;
@@ -14,6 +15,7 @@ export type Journal = Pick<WriteAheadLog, "append" | "sync" | "replay" | "trunca
 export class VoteLog {
   readonly #journal: Journal;
   readonly #chain: ChainStore;
+  readonly #logger: Logger;
   /** The index of the first record of each view that may still be needed. */
   #marks: { readonly index: number; readonly epoch: Epoch; readonly view: View }[] = [];
   #unarchived: Certificate.Certificate[] = [];
@@ -21,9 +23,10 @@ export class VoteLog {
   /** The epoch of the newest resume before a fork was seen, or 0 if there was none. */
   #forkedAfter: Epoch | undefined;
 
-  constructor(journal: Journal, chain: ChainStore) {
+  constructor(journal: Journal, chain: ChainStore, logger: Logger = silentLogger) {
     this.#journal = journal;
     this.#chain = chain;
+    this.#logger = logger;
   }
 
   get marks(): number {
@@ -82,7 +85,13 @@ export class VoteLog {
     this.#unarchived = [];
     const newest = this.#resumed;
     for await (const { index, data } of this.#journal.replay()) {
-      const { resumed, epoch: of, record } = voteLogEntry.decode(data);
+      const entry = this.#decode(index, data);
+      if (entry === undefined) {
+        // HEAL-6: consensus can start from a journal that has lost its beginning, but not from one with a gap.
+        records.length = 0;
+        continue;
+      }
+      const { resumed, epoch: of, record } = entry;
       if (record.type === "fork") {
         // If the store was lost, `newest` is too low, so the log takes precedence.
         if (resumed >= (this.#forkedAfter ?? newest)) this.#forkedAfter = resumed;
@@ -97,6 +106,15 @@ export class VoteLog {
       if (of === epoch && (await this.#isBacked(record))) records.push(record);
     }
     return records;
+  }
+
+  #decode(index: number, data: Uint8Array): VoteLogEntry | undefined {
+    try {
+      return voteLogEntry.decode(data);
+    } catch (error) {
+      this.#logger.warn("ignoring the vote journal up to an unreadable entry", { index, error });
+      return undefined;
+    }
   }
 
   /** DA-11: a node must have the payloads of valid blocks. If one is lost, the block is certified again, which fetches it. */

@@ -84,6 +84,8 @@ export interface Store {
   batch(operations: readonly Operation[], options: BatchOptions): Promise<void>;
   /** Iterates over a range in key order. Throws `StoreCorruptError` on reaching a damaged value. */
   range(range: Range): AsyncIterable<Entry>;
+  /** Tells a store that replaces itself about damage that only its reader can recognize. */
+  reportDamage?(error: StoreCorruptError): void;
   close(): Promise<void>;
 }
 

@@ -209,6 +209,7 @@ export class WriteAheadLog {
     assert(this.#pending.length === 0, "replay must not run concurrently with append");
     for (const segment of [...this.#segments]) {
       const { scan } = await readSegment(this.#fileSystem, this.#directory, segment);
+      if (scan.rest === "corrupt") throw damagedRecord(`${this.#directory}/${segment.name}`, scan);
       yield* scan.records;
     }
   }
@@ -371,6 +372,10 @@ async function openSegments(fileSystem: FileSystem, directory: string): Promise<
   return { ...opened, segments, recovery: { firstIndex, nextIndex: opened.nextIndex, tornBytes: opened.tornBytes } };
 }
 
+function damagedRecord(path: string, { end, nextIndex }: Scan): WriteAheadLogCorruptError {
+  return new WriteAheadLogCorruptError(path, end, `record ${String(nextIndex)} was durable and is damaged`);
+}
+
 function gapBefore(directory: string, segment: Segment, nextIndex: number): WriteAheadLogCorruptError {
   const reason = `it begins with record ${String(segment.firstIndex)}, expected ${String(nextIndex)}`;
   return new WriteAheadLogCorruptError(`${directory}/${segment.name}`, 0, reason);
@@ -407,9 +412,7 @@ async function repairLastSegment(
     const handle = await createSegment(fileSystem, directory, segment);
     return { handle, size: SEGMENT_HEADER_BYTES, nextIndex: segment.firstIndex, tornBytes: file.length };
   }
-  if (scan.rest === "corrupt") {
-    throw new WriteAheadLogCorruptError(path, scan.end, `record ${String(scan.nextIndex)} was durable and is damaged`);
-  }
+  if (scan.rest === "corrupt") throw damagedRecord(path, scan);
   const handle = await fileSystem.open(path, "existing");
   if (scan.rest === "torn") await handle.truncate(scan.end);
   // Sync even if nothing was truncated: the records may exist only in the disk cache, and from now on they are treated

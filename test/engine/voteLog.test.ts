@@ -50,6 +50,13 @@ describe("VoteLog", () => {
     expect(await (await openLog(journal)).log.replay(epoch)).toEqual([voted]);
   });
 
+  it("HEAL-6: an unreadable entry costs the records before it, and does not stop the node", async () => {
+    const { journal, log } = await restarted();
+    journal.append(Uint8Array.of(1, 2, 3));
+    log.persist(epoch, View(102n), { type: "persist", record: nullified, sync: true });
+    expect(await (await openLog(journal)).log.replay(epoch)).toEqual([nullified]);
+  });
+
   it("REC-2: certificates from before a restart go to the archive", async () => {
     const { log, chain } = await restarted();
     await log.stored(epoch, View(90n));
