@@ -1,11 +1,13 @@
 import { bytesToNumberBE, numberToBytesBE } from "@noble/curves/utils.js";
+import { z } from "zod";
 
+import { equalBytes } from "../codec/hex.ts";
 import { BlsSecretKeyError, compressedKey, GROUP_ORDER, SECRET_KEY_BYTES, type Bls } from "../crypto/bls.ts";
 import type { Hash } from "../crypto/hash.ts";
 import { ED25519_SEED_BYTES, ed25519KeyOf } from "../crypto/ed25519.ts";
 import type { Random } from "../runtime/random.ts";
 import { FileSystemError, type FileSystem } from "../storage/fileSystem.ts";
-import { encryptKey, KeystoreError, readKeyFile, writeKeyFile, type KeyDerivation } from "./keystore.ts";
+import { decryptKey, encryptKey, KeystoreError, readKeyText, writeKeyFile, type KeyDerivation } from "./keystore.ts";
 import { createProtectionRecord } from "./protectionRecord.ts";
 import { hasRecordFiles } from "./recordFiles.ts";
 import { fresh } from "./slashingProtection.ts";
@@ -20,6 +22,9 @@ export const NEXT_TRANSPORT_KEY_NAME = "transport-next.json";
 const VOTING_KEY_NAME = /^voting-([1-9][0-9]{0,5})\.json$/;
 /** The maximum number of voting keys in a directory. At most two are in use; the rest are retired. */
 export const VOTING_KEYS_MAX = 8;
+
+const DAMAGED_KEY_REMEDY = "Restore this file from a backup, but not its signing record, or replace the key";
+const statedKey = z.object({ pubkey: z.string() });
 
 /** A secret key is made from this many random bytes modulo r, so that its bias is below 2^-128. */
 const WIDE_BYTES = 48;
@@ -164,14 +169,41 @@ export async function readVotingKey(
   bls: Pick<Bls, "publicKey">,
 ): Promise<VotingKey> {
   const path = votingKeyFile(directory, number);
-  const secretKey = await readKeyFile(fileSystem, path, password);
+  const { secret: secretKey, stated } = await readOwnKey(fileSystem, path, password);
+  let publicKey: Uint8Array;
   try {
-    const publicKey = bls.publicKey(secretKey);
-    return { number, secretKey, publicKey, recordDirectory: recordDirectoryOf(directory, number) };
+    publicKey = bls.publicKey(secretKey);
   } catch (error) {
     if (!(error instanceof BlsSecretKeyError)) throw error;
-    throw new KeystoreError("malformed", path, error.message);
+    throw new KeystoreError("malformed", path, `${error.message}. ${DAMAGED_KEY_REMEDY}`);
   }
+  requireStatedKey(path, stated, compressedKey(publicKey));
+  return { number, secretKey, publicKey, recordDirectory: recordDirectoryOf(directory, number) };
+}
+
+/** Returns the secret in a key file, and the public key that the file states. */
+async function readOwnKey(
+  fileSystem: FileSystem,
+  path: string,
+  password: string,
+): Promise<{ secret: Uint8Array; stated: Uint8Array }> {
+  try {
+    const text = await readKeyText(fileSystem, path);
+    const secret = await decryptKey(text, password, path);
+    return { secret, stated: Buffer.from(statedKey.parse(JSON.parse(text)).pubkey, "hex") };
+  } catch (error) {
+    if (error instanceof KeystoreError && error.fault === "malformed") error.message += `. ${DAMAGED_KEY_REMEDY}`;
+    throw error;
+  }
+}
+
+/**
+ * The checksum of EIP-2335 does not cover the IV, so a damaged file can decrypt to another key. Other tools may state no
+ * public key, or one in another format.
+ */
+function requireStatedKey(path: string, stated: Uint8Array, derived: Uint8Array): void {
+  if (stated.length !== derived.length || equalBytes(stated, derived)) return;
+  throw new KeystoreError("malformed", path, `the secret does not match the public key. ${DAMAGED_KEY_REMEDY}`);
 }
 
 /** Reads the transport key, or the next one. Throws `KeystoreError`. */
@@ -181,8 +213,11 @@ export async function readTransportKey(
   password: string,
   name = TRANSPORT_KEY_NAME,
 ): Promise<TransportKey> {
-  const seed = await readKeyFile(fileSystem, `${directory}/${name}`, password);
-  return { seed, publicKey: ed25519KeyOf(seed) };
+  const path = `${directory}/${name}`;
+  const { secret: seed, stated } = await readOwnKey(fileSystem, path, password);
+  const publicKey = ed25519KeyOf(seed);
+  requireStatedKey(path, stated, publicKey);
+  return { seed, publicKey };
 }
 
 /** The next transport key. Undefined if there is none. Throws `KeystoreError`. */

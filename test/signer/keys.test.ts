@@ -180,6 +180,21 @@ describe("validator keys", () => {
     }
   });
 
+  it.each(["voting-1.json", "transport.json"])("KEYS-1: damage to %s is refused with the remedy", async (name) => {
+    const directory = join(await temporary(), "keys");
+    await createValidatorKeys({ ...common, directory });
+    const path = join(directory, name);
+    const text = await readFile(path, "utf8");
+    // The file's checksum does not cover the IV.
+    const otherIv = text.replace(/(?<="iv": ")./, (digit) => (digit === "0" ? "1" : "0"));
+    for (const damaged of ["", "\0".repeat(text.length), text.slice(0, 100), otherIv]) {
+      await writeFile(path, damaged);
+      const opening = openValidatorKeys(nodeFileSystem, directory, "pass", bls);
+      await expect(opening).rejects.toMatchObject({ fault: "malformed", path });
+      await expect(opening).rejects.toThrow("Restore this file from a backup");
+    }
+  });
+
   it("KEYS-5: can each have a successor, which new registrations use", async () => {
     const directory = join(await temporary(), "keys");
     const first = await createValidatorKeys({ ...common, directory });
