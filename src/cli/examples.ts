@@ -20,6 +20,8 @@ export const EXAMPLES: Readonly<Record<string, string>> = {
   "signer run": "--config signer.yaml",
   "signer allow-resume": `--key-dir keys --epoch 121 --block ${BLOCK} --committee 40`,
   "resume sign": `--data-dir /var/lib/crema-validator --epoch 121 --block ${BLOCK} --committee 40`,
+  "l1-snapshot create": "--address-book addresses.json --l1-url https://archive.example --out l1-snapshot",
+  "l1-snapshot check": "--address-book addresses.json --l1-url http://127.0.0.1:8545 --in l1-snapshot",
   "validator list": "--sort yield",
   "validator show": "--validator 3",
   "validator set-commission": "--validator 3 --commission 2.5%",

@@ -7,6 +7,7 @@ import { addExamples } from "./examples.ts";
 import { addHealth, addMembers } from "./health.ts";
 import { addKeygen } from "./keygen.ts";
 import { addKeys } from "./keys.ts";
+import { addL1Snapshot } from "./l1Snapshot.ts";
 import { addMarketMaker } from "./marketMaker.ts";
 import { addOpOrder, addOpTags } from "./opOrder.ts";
 import { addOpSidecar } from "./opSidecar.ts";
@@ -34,7 +35,17 @@ export function createProgram(): Command {
     });
 
   const groups = {
-    "Validators:": [addKeygen, addRegister, addSeat, addValidator, addRun, addKeys, addSigner, addResume],
+    "Validators:": [
+      addKeygen,
+      addRegister,
+      addSeat,
+      addValidator,
+      addRun,
+      addKeys,
+      addSigner,
+      addResume,
+      addL1Snapshot,
+    ],
     "Stake:": [addStake, addCommittee],
     "OP Stack chains:": [addOpSidecar, addOpOrder, addOpTags, addOpSigner],
     "Swaps:": [addMarketMaker],

@@ -1,38 +1,38 @@
 import type { Hash } from "../crypto/hash.ts";
 import type { Lease } from "../mempool/leases.ts";
-import { CommitteeId, Height } from "../protocol/scalars.ts";
-import type { Logger } from "../runtime/logger.ts";
-import type { AddressBook } from "./addressBook.ts";
-import { contractInterface, lightClientAt, stakeTableAt, type ContractName } from "./contracts.ts";
-import type { L1Client } from "./l1Client.ts";
-import type { EventLog, L1Block, L1Log } from "./l1Data.ts";
-import { L1DataError } from "./l1Errors.ts";
-import type { EventsOf } from "./l1Logs.ts";
-import { applyLeaseEvent, LEASE_EVENTS, leasesFrom, type LeaseFold } from "./leaseFold.ts";
+import type { Height } from "../protocol/scalars.ts";
+import { codeOf, messageOf } from "../runtime/errors.ts";
+import { lightClientAt } from "./contracts.ts";
+import { encodeEventFile, readEventFile, replaceEventFile, type ReadBlock } from "./eventFile.ts";
+import { HISTORY_REMEDY, isHistoryGone, L1HistoryError } from "./history.ts";
+import type { L1Block } from "./l1Data.ts";
+import { leasesFrom } from "./leaseFold.ts";
+import type { LightClientFold } from "./lightClientFold.ts";
 import {
-  applyLightClientEvent,
-  emptyLightClient,
-  LIGHT_CLIENT_EVENTS,
-  type LightClientFold,
-} from "./lightClientFold.ts";
-import { linkedBlocks } from "./linkedBlocks.ts";
-import { loadLogs, saveLogs, type ReadBlock } from "./logCache.ts";
-import { mapInBatches } from "./ranges.ts";
-import { applyEvent, emptyFold, parseEvent, STAKE_EVENTS, type StakeFold } from "./stakeTableFold.ts";
+  emptyReading,
+  keepAhead,
+  L1ReplacedError,
+  readingOf,
+  readUpTo,
+  type Reading,
+  type ReadingOptions,
+} from "./reading.ts";
+import type { StakeFold } from "./stakeTableFold.ts";
 
 /** How many finalized block hashes are kept in memory: about an hour and a half on Ethereum. */
 export const HASHES_MAX = 512;
-/** How many headers are read below the newest finalized block. No provider's node lags further behind. */
-export const LINKED_BLOCKS = 128n;
 /** The cache is also written after this many blocks without an event. */
 const SAVE_BLOCKS = 256n;
 
-export interface FinalizedStateOptions {
-  readonly client: L1Client;
-  readonly book: AddressBook;
+const REMEDY =
+  `To get them, ${HISTORY_REMEDY}, and put it first in l1Urls. ` +
+  "Or set l1Snapshot to a recent snapshot of the events (crema l1-snapshot create).";
+
+export interface FinalizedStateOptions extends ReadingOptions {
   /** Where events are kept for the next start. */
   readonly cacheFile?: string;
-  readonly logger: Pick<Logger, "warn" | "error">;
+  /** ETH-20: events from another machine, for when L1 has dropped those that the cache lacks. */
+  readonly snapshotFile?: string;
 }
 
 /** The light client's state at one L1 block. */
@@ -43,17 +43,9 @@ export interface LightClient extends Omit<LightClientFold, "resumes"> {
   readonly trustPeriod: bigint;
 }
 
-/** The state derived from the events read so far. */
-interface Reading {
-  readonly stake: StakeFold;
-  readonly leases: LeaseFold;
-  readonly lightClient: LightClientFold;
-  readonly logs: EventLog[];
-  next: bigint;
-  /** The last block that was read completely. */
-  last: ReadBlock | undefined;
-  saved: bigint;
-}
+/** Where a reading can start, in the order in which they are tried. */
+const ORIGINS = ["cache", "snapshot", "deployment"] as const;
+type Origin = (typeof ORIGINS)[number];
 
 /**
  * The state of the contracts at the newest finalized L1 block that was read. All of it comes from events, because many L1 nodes
@@ -61,39 +53,35 @@ interface Reading {
  */
 export class FinalizedState {
   readonly #options: FinalizedStateOptions;
-  readonly #events: readonly EventsOf[];
-  readonly #checkpoints: readonly EventsOf[];
   readonly #hashes = new Map<bigint, Hash>();
   /** The state that callers see. It differs from `#reading` while the latter is catching up. */
   #shown: Reading;
   #reading: Reading | undefined;
-  #block: L1Block | undefined;
+  /** The origins that were tried since the last success, each with the reason why it failed. */
+  readonly #tried = new Map<Origin, string | undefined>();
+  /** Set if every origin has failed. */
+  #failure: { readonly block: Hash; readonly error: Error; readonly isRepeat: boolean } | undefined;
+  #block: Required<ReadBlock> | undefined;
+  #saved = 0n;
   #trustPeriod: bigint | undefined;
   #turn: Promise<boolean> | undefined;
   #leases: readonly Lease[] = [];
 
   constructor(options: FinalizedStateOptions) {
-    const { stakeTable, leases, lightClient } = options.book;
     this.#options = options;
-    this.#events = [
-      eventsOf("StakeTable", stakeTable, STAKE_EVENTS),
-      eventsOf("Leases", leases, LEASE_EVENTS),
-      eventsOf("L1LightClient", lightClient, LIGHT_CLIENT_EVENTS),
-    ];
-    this.#checkpoints = [eventsOf("L1LightClient", lightClient, ["CheckpointAdvanced"])];
-    this.#shown = this.#fresh();
+    this.#shown = emptyReading(options.book);
   }
 
-  get block(): L1Block | undefined {
+  get block(): Required<ReadBlock> | undefined {
     return this.#block;
   }
 
   get stake(): StakeFold {
-    return this.#shown.stake;
+    return this.#shown.folds.stake;
   }
 
   get resumes(): LightClientFold["resumes"] {
-    return this.#shown.lightClient.resumes;
+    return this.#shown.folds.lightClient.resumes;
   }
 
   /** Current and future leases. */
@@ -103,10 +91,9 @@ export class FinalizedState {
 
   /** Undefined until L1 has been read. */
   get lightClient(): LightClient | undefined {
-    const { lightClient, last } = this.#shown;
-    if (this.#block === undefined || last === undefined || this.#trustPeriod === undefined) return undefined;
-    const { committee, isFrozen, trustedFrom } = lightClient;
-    return { committee, isFrozen, trustedFrom, height: last.height, trustPeriod: this.#trustPeriod };
+    if (this.#block === undefined || this.#trustPeriod === undefined) return undefined;
+    const { committee, isFrozen, trustedFrom } = this.#shown.folds.lightClient;
+    return { committee, isFrozen, trustedFrom, height: this.#block.height, trustPeriod: this.#trustPeriod };
   }
 
   /** The hash of one of the newest finalized blocks. */
@@ -128,168 +115,94 @@ export class FinalizedState {
     const block = await client.finalizedBlock();
     if (block === undefined || block.hash === this.#block?.hash || block.number < (this.#block?.number ?? 0n))
       return false;
-    this.#reading ??= await this.#restore();
-    const reading = this.#reading;
-    const { last } = reading;
-    if (last !== undefined && block.number < last.number) {
-      if (await this.#isReplaced(reading, block)) return this.#startOver(last);
-      throw new L1DataError(
-        `L1 was read up to block ${String(last.number)}, but now reports only ${String(block.number)}`,
-      );
-    }
-    const from = [0n, block.number - LINKED_BLOCKS + 1n, (last?.number ?? -1n) + 1n].reduce((a, b) => (a > b ? a : b));
-    const blocks = await linkedBlocks(client, block, from);
-    if (last !== undefined && !(await this.#isAbove(last, blocks))) return this.#startOver(last);
-    await this.#readEvents(reading, block, blocks);
-    const first = last === undefined ? BigInt(book.deployedAtBlock) : last.number + 1n;
-    if (block.number - first > LINKED_BLOCKS) await this.#checkCommittees(reading, block);
-    const height = (await this.#newestCheckpoint(first, block.number, blocks)) ?? last?.height ?? Height(0n);
+    // Reading everything takes many requests, so a failure that persists waits for the next finalized block.
+    if (this.#failure?.block === block.hash && this.#failure.isRepeat) throw this.#failure.error;
     this.#trustPeriod ??= await lightClientAt(book.lightClient, client.provider).TRUST_PERIOD();
-    reading.last = { number: block.number, hash: block.hash, height };
-    [this.#shown, this.#block, this.#leases] = [reading, block, leasesFrom(reading.leases, block.timestamp)];
-    for (const { number, hash } of [...blocks.values(), block]) this.#hashes.set(number, hash);
+    for (;;) {
+      const reading = (this.#reading ??= await this.#nextReading(block));
+      try {
+        await this.#show(reading, block);
+        return true;
+      } catch (error) {
+        if (!isHistoryGone(error)) throw error;
+        this.#abandon(error);
+      }
+    }
+  }
+
+  async #show(reading: Reading, block: L1Block): Promise<void> {
+    const { last } = reading;
+    const isAhead = last !== undefined && block.number < last.number;
+    const { last: shown, blocks } = isAhead
+      ? await keepAhead(this.#options, reading, last, block)
+      : await readUpTo(this.#options, reading, block);
+    [this.#shown, this.#block, this.#leases] = [reading, shown, leasesFrom(reading.folds.leases, shown.timestamp)];
+    for (const { number, hash } of [...blocks, shown]) this.#hashes.set(number, hash);
     for (const number of [...this.#hashes.keys()].slice(0, -HASHES_MAX)) this.#hashes.delete(number);
-    await this.#save(reading, reading.last);
-    return true;
+    this.#tried.clear();
+    this.#failure = undefined;
+    await this.#save(reading, shown);
   }
 
-  #fresh(): Reading {
-    return {
-      stake: emptyFold(),
-      leases: { newest: 0n, leases: new Map() },
-      lightClient: emptyLightClient(),
-      logs: [],
-      next: BigInt(this.#options.book.deployedAtBlock),
-      last: undefined,
-      saved: 0n,
-    };
-  }
-
-  #startOver({ number }: ReadBlock): Promise<boolean> {
-    this.#options.logger.error("L1 replaced a block that was considered final; reading everything again", { number });
-    this.#reading = this.#shown = this.#fresh();
+  #abandon(error: unknown): void {
+    const { logger, book } = this.#options;
+    const origin = [...this.#tried.keys()].at(-1);
+    this.#reading = undefined;
+    if (origin !== undefined) this.#failed(origin, error);
+    else logger.warn("some events of L1 were missed; reading them again", { reason: messageOf(error) });
+    if (!(error instanceof L1ReplacedError) || origin === "snapshot") return;
+    logger.error("L1 replaced a block that was considered final; reading everything again", { reason: error.message });
+    [this.#shown, this.#block, this.#leases] = [emptyReading(book), undefined, []];
     this.#hashes.clear();
-    [this.#block, this.#leases] = [undefined, []];
-    return this.#advance();
   }
 
-  /** Whether an L1 chain that is shorter than before is a new one, such as a development chain that was restarted. */
-  async #isReplaced({ logs }: Reading, { number }: L1Block): Promise<boolean> {
-    const known = logs.findLast(({ blockNumber }) => blockNumber <= number);
-    const now = known && (await this.#options.client.blockByNumber(known.blockNumber));
-    return now !== undefined && now.hash !== known?.blockHash;
+  /** Starts at the next origin. Throws if all have failed, and then begins with the first again. */
+  async #nextReading(block: L1Block): Promise<Reading> {
+    const { book, cacheFile, snapshotFile } = this.#options;
+    this.#saved = 0n;
+    for (const origin of ORIGINS.filter((each) => !this.#tried.has(each))) {
+      this.#tried.set(origin, undefined);
+      if (origin === "deployment") return emptyReading(book);
+      const file = origin === "cache" ? cacheFile : snapshotFile;
+      if (file === undefined) continue;
+      try {
+        const events = await readEventFile(file, book);
+        const reading = readingOf(book, events, origin);
+        if (origin === "cache") this.#saved = events.number;
+        return reading;
+      } catch (error) {
+        if (origin === "snapshot" || codeOf(error) !== "ENOENT") this.#failed(origin, error);
+      }
+    }
+    const reasons = [...this.#tried.values()].filter((reason) => reason !== undefined);
+    const error = new L1HistoryError(`some events of the contracts are missing. ${reasons.join(". ")}. ${REMEDY}`);
+    this.#tried.clear();
+    this.#failure = { block: block.hash, error, isRepeat: this.#failure !== undefined };
+    throw error;
   }
 
-  /** Whether L1 still has the last block that was read. `blocks` are the newest ones, and may begin directly above it. */
-  async #isAbove(last: { number: bigint; hash: Hash }, blocks: ReadonlyMap<bigint, L1Block>): Promise<boolean> {
-    if (blocks.get(last.number + 1n)?.parent === last.hash) return true;
-    const same = await this.#options.client.blockByNumber(last.number);
-    // A missing block does not imply a reorg: a load balancer may have routed the request to a lagging node.
-    if (same === undefined) throw new L1DataError(`an L1 endpoint lags: it has no block ${String(last.number)}`);
-    if (same.hash !== last.hash) return false;
-    // If there is no newer block, or a gap below `blocks`, parent hashes cannot be checked, so rely on this response.
-    if (!blocks.has(last.number + 1n)) return true;
-    throw new L1DataError(`L1 returned two different blocks with number ${String(last.number)}`);
-  }
-
-  async #readEvents(reading: Reading, block: L1Block, blocks: ReadonlyMap<bigint, L1Block>): Promise<void> {
-    const { client } = this.#options;
-    for await (const page of client.logs({ events: this.#events, from: reading.next, to: block.number, blocks })) {
-      const logs = await mapInBatches(page.found, (log) => this.#complete(log));
-      // ETH-12: an inconsistent event means that earlier ones are missing, so the next call must start over.
-      this.#reading = this.#fresh();
-      for (const log of logs) this.#apply(reading, log);
-      this.#reading = reading;
-      for (const log of logs) reading.logs.push(log);
-      reading.next = page.to + 1n;
+  #failed(origin: Origin, error: unknown): void {
+    const { cacheFile, snapshotFile, logger } = this.#options;
+    const file = origin === "cache" ? cacheFile : origin === "snapshot" ? snapshotFile : undefined;
+    const reason = messageOf(error);
+    this.#tried.set(origin, `Starting from the ${origin}${file === undefined ? "" : ` ${file}`}: ${reason}`);
+    if (file !== undefined && this.#failure === undefined) {
+      logger.warn(`cannot continue from the ${origin} of L1's events`, { file, reason });
     }
   }
 
-  #apply(reading: Reading, log: EventLog): void {
-    const { stake, leases, lightClient } = reading;
-    const { book } = this.#options;
-    if (log.address === book.leases) applyLeaseEvent(leases, contractInterface("Leases"), log);
-    else if (log.address === book.stakeTable) applyEvent(stake, parseEvent(contractInterface("StakeTable"), log));
-    else {
-      const newest = CommitteeId(BigInt(stake.committees.length));
-      applyLightClientEvent(lightClient, contractInterface("L1LightClient"), log, newest);
-    }
-  }
-
-  /** Adds the block time or resumed height, which the event itself does not contain. */
-  async #complete(log: L1Log): Promise<EventLog> {
-    const [topic] = log.topics;
-    if (topic === topicOf("StakeTable", "CommitteeCreated")) {
-      const block = await this.#options.client.blockByHash(log.blockHash);
-      if (block !== undefined) return { ...log, blockTime: block.timestamp };
-      throw new L1DataError(`L1 returned events from block ${String(log.blockNumber)}, but not the block`);
-    }
-    if (topic !== topicOf("L1LightClient", "ResumeApplied")) return log;
-    // Applying a resume also creates a checkpoint, whose event contains the height.
-    const query = { events: this.#checkpoints, from: log.blockNumber, to: log.blockNumber };
-    for await (const { found } of this.#options.client.logs(query)) {
-      const made = found.find(({ topics }) => topics[2] === log.topics[3]);
-      if (made !== undefined) return { ...log, resumedHeight: BigInt(made.topics[1] ?? 0) };
-    }
-    throw new L1DataError(`L1 block ${String(log.blockNumber)} applies a resume but has no matching checkpoint event`);
-  }
-
-  /** ETH-18: headers reveal missing events only in recent blocks. After a longer range, check against the contract. */
-  async #checkCommittees({ stake }: Reading, { number }: L1Block): Promise<void> {
-    const { client, book } = this.#options;
-    const next = BigInt(stake.committees.length + 1);
-    const { createdBlock } = await stakeTableAt(book.stakeTable, client.provider).committee(next);
-    if (createdBlock === 0n || createdBlock > number) return;
-    this.#reading = this.#fresh();
-    throw new L1DataError(`L1 has committee ${String(next)}, but returned no event for it`);
-  }
-
-  async #newestCheckpoint(from: bigint, to: bigint, blocks: ReadonlyMap<bigint, L1Block>): Promise<Height | undefined> {
-    const query = { events: this.#checkpoints, from, to, isBackward: true, blocks };
-    for await (const { found } of this.#options.client.logs(query)) {
-      const height = found.at(-1)?.topics[1];
-      if (height !== undefined) return Height(BigInt(height));
-    }
-    return undefined;
-  }
-
-  get #contracts(): string {
-    const { chainId, stakeTable, lightClient, leases, deployedAtBlock } = this.#options.book;
-    return [chainId, stakeTable, lightClient, leases, deployedAtBlock].join(" ");
-  }
-
-  async #restore(): Promise<Reading> {
-    const { cacheFile } = this.#options;
-    const cached = cacheFile === undefined ? undefined : await loadLogs(cacheFile, this.#contracts);
-    if (cached === undefined) return this.#fresh();
-    const reading = this.#fresh();
-    try {
-      for (const log of cached.logs) this.#apply(reading, log);
-    } catch {
-      return this.#fresh();
-    }
-    reading.logs.push(...cached.logs);
-    return Object.assign(reading, { next: cached.number + 1n, last: cached, saved: cached.number });
-  }
-
-  async #save(reading: Reading, last: ReadBlock): Promise<void> {
-    const { cacheFile, logger } = this.#options;
-    const isNew =
-      (reading.logs.at(-1)?.blockNumber ?? 0n) > reading.saved || last.number - reading.saved >= SAVE_BLOCKS;
+  async #save({ logs }: Reading, last: ReadBlock): Promise<void> {
+    const { cacheFile, book, logger } = this.#options;
+    const isNew = (logs.at(-1)?.blockNumber ?? 0n) > this.#saved || last.number - this.#saved >= SAVE_BLOCKS;
     if (cacheFile === undefined || !isNew) return;
-    reading.saved = last.number;
-    await saveLogs(cacheFile, this.#contracts, { ...last, logs: reading.logs }).catch((error: unknown) => {
-      logger.warn("could not save the events read from L1, so the next start takes longer", { error });
-    });
+    this.#saved = last.number;
+    try {
+      await replaceEventFile(cacheFile, encodeEventFile(book, { ...last, logs }));
+    } catch (error) {
+      logger.warn("could not save the events read from L1, so the next start reads them again", {
+        file: cacheFile,
+        error,
+      });
+    }
   }
-}
-
-function topicOf(contract: ContractName, event: string): string {
-  const topic = contractInterface(contract).getEvent(event)?.topicHash;
-  if (topic !== undefined) return topic;
-  throw new L1DataError(`the build output of ${contract} has no event ${event}: npm run build`);
-}
-
-function eventsOf(contract: ContractName, address: string, names: readonly string[]): EventsOf {
-  return { address, topics: names.map((name) => topicOf(contract, name)) };
 }

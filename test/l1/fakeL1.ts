@@ -6,9 +6,11 @@ import type { AddressBook } from "../../src/l1/addressBook.ts";
 import { contractInterface, type ContractName } from "../../src/l1/contracts.ts";
 import { createL1Client, type L1Client, type L1ClientOptions } from "../../src/l1/l1Client.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
+import { viewOf, type FakeEvent } from "./fakeState.ts";
 
 export const CHAIN_ID = 31_337;
-export const TRUST_PERIOD = 14n * 86_400n;
+/** Like geth, the fake keeps the state of only this many blocks. */
+const STATES_KEPT = 128n;
 const addressOf = (digit: string): `0x${string}` => `0x${digit.repeat(40)}`;
 export const book: AddressBook = {
   chainId: CHAIN_ID,
@@ -59,6 +61,7 @@ const hex = (value: bigint | number): string => `0x${value.toString(16)}`;
 /** A fake L1 that stores only contract events and no blocks, so years of history are cheap. */
 export class FakeL1 {
   readonly #logs = new Map<bigint, Log[]>();
+  #events: FakeEvent[] = [];
   readonly #servers: Server[] = [];
   /** The block numbers at which reorgs started. */
   readonly #forks: bigint[] = [];
@@ -80,6 +83,7 @@ export class FakeL1 {
     const first = this.head - blocks + 1n;
     this.#forks.push(first);
     for (const number of [...this.#logs.keys()]) if (number >= first) this.#logs.delete(number);
+    this.#events = this.#events.filter(({ block }) => block < first);
   }
 
   /** An event in a new block. */
@@ -91,6 +95,7 @@ export class FakeL1 {
       contract as "StakeTable"
     ];
     this.log({ address, topics: topics.map(String), data });
+    this.#events.push({ block: this.head, name: event, values });
   }
 
   /** Adds any log to the newest block. */
@@ -213,17 +218,15 @@ export class FakeL1 {
     return number === undefined ? null : this.block(number);
   }
 
-  /** Reads of the contracts at the newest block; older states are pruned. */
   #call({ to, data }: { readonly to: string; readonly data: string }, at: string): unknown {
-    if (at !== "latest") throw new Error(`the state of ${at} is pruned`);
-    const abi = contractInterface(to === book.stakeTable ? "StakeTable" : "L1LightClient");
-    const call = abi.parseTransaction({ data });
-    if (call?.name === "TRUST_PERIOD") return abi.encodeFunctionResult("TRUST_PERIOD", [TRUST_PERIOD]);
-    const topic = abi.getEvent("CommitteeCreated")?.topicHash;
-    const created = [...this.#logs].flatMap(([number, logs]) =>
-      logs.flatMap(({ topics }) => (topics[0] === topic ? [number] : [])),
+    const number = at === "latest" ? this.head : BigInt(at);
+    if (number + STATES_KEPT <= this.head) throw new Error(`the state of ${at} is pruned`);
+    const abi = contractInterface(
+      to === book.stakeTable ? "StakeTable" : to === book.leases ? "Leases" : "L1LightClient",
     );
-    return abi.encodeFunctionResult("committee", [created[Number(call?.args[0]) - 1] ?? 0n, 1n]);
+    const { name, args } = abi.parseTransaction({ data })!;
+    const events = this.#events.filter(({ block }) => block <= number);
+    return abi.encodeFunctionResult(name, viewOf(events, name, args));
   }
 }
 
@@ -254,4 +257,20 @@ export function connectTo(
     ...{ urls: endpoints.map(({ url }) => url), chainId: BigInt(CHAIN_ID), finality: { kind: "tag" } },
     ...{ timeoutMs: 30_000, clock: systemClock, ...over },
   });
+}
+
+/** How an endpoint answers for blocks that it has dropped. */
+export type Dropping = "an error" | "empty lists" | "null blocks and empty lists";
+
+/** Has only the blocks from `first` on. */
+export function historyFrom(first: bigint, how: Dropping): Behaviour {
+  const error = { code: 4444, message: "pruned history unavailable" };
+  return (method, [subject], truth) => {
+    if (method === "eth_getBlockByNumber" && /^0x/.test(String(subject)) && BigInt(String(subject)) < first) {
+      return how === "an error" ? { error } : how === "empty lists" ? undefined : { result: null };
+    }
+    if (method !== "eth_getLogs" || BigInt((subject as LogFilter).fromBlock ?? first) >= first) return undefined;
+    if (how === "an error") return { error };
+    return { result: (truth() as { blockNumber: string }[]).filter(({ blockNumber }) => BigInt(blockNumber) >= first) };
+  };
 }

@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
@@ -6,10 +6,12 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
 import { toHash } from "../../src/crypto/hash.ts";
 import { contractInterface } from "../../src/l1/contracts.ts";
-import { FinalizedState, HASHES_MAX, LINKED_BLOCKS } from "../../src/l1/finalizedState.ts";
+import { FinalizedState, HASHES_MAX } from "../../src/l1/finalizedState.ts";
 import { L1DataError } from "../../src/l1/l1Errors.ts";
+import { CHECK_BLOCKS, LINKED_BLOCKS } from "../../src/l1/reading.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
-import { book, connectTo, FakeL1, rangeLimit, TRUST_PERIOD, type FakeEndpoint } from "./fakeL1.ts";
+import { book, connectTo, FakeL1, historyFrom, rangeLimit, type Dropping, type FakeEndpoint } from "./fakeL1.ts";
+import { TRUST_PERIOD } from "./fakeState.ts";
 
 const hashOf = (byte: string): ReturnType<typeof toHash> => toHash(`0x${byte.repeat(32)}`);
 
@@ -287,7 +289,7 @@ describe("events are cached across restarts", () => {
     const state = stateOver([endpoint], cacheFile());
     await state.advance();
     expect(state.stake.committees).toHaveLength(54);
-    expect(logCalls()).toBeLessThan(5);
+    expect(logCalls()).toBeLessThan(8);
   });
 
   it("a restart keeps the view of L1 if no block has become final since", async () => {
@@ -297,6 +299,29 @@ describe("events are cached across restarts", () => {
     expect(await state.advance()).toBe(true);
     expect([state.block?.number, state.hashAt(l1.head)]).toEqual([l1.head, l1.hashAt(l1.head)]);
     expect([state.stake.committees.length, state.lightClient?.isFrozen]).toEqual([1, false]);
+  });
+
+  it("a restart keeps the view of L1 behind an endpoint that has fallen behind", async () => {
+    begin();
+    l1.mine(20);
+    l1.rotate(2, 1, 2, 3);
+    const [before, newest] = [stateOver([endpoint], cacheFile()), l1.head];
+    await before.advance();
+    l1.head -= 10n;
+    const state = stateOver([endpoint], cacheFile());
+    expect(await state.advance()).toBe(true);
+    expect([state.block, state.stake.committees.length]).toEqual([before.block, 2]);
+    l1.head = newest;
+    l1.rotate(3, 1, 2, 3);
+    await state.advance();
+    expect(state.stake.committees).toHaveLength(3);
+  });
+
+  it("replaces a directory that has taken the file's place", async () => {
+    begin();
+    for (const path of [cacheFile(), `${cacheFile()}.new`]) mkdirSync(join(path, "junk"), { recursive: true });
+    await stateOver([endpoint], cacheFile()).advance();
+    expect(readFileSync(cacheFile(), "utf8")).toContain(l1.hashAt(l1.head));
   });
 
   it("ignores a file that is corrupt or belongs to other contracts or another chain", async () => {
@@ -316,5 +341,110 @@ describe("events are cached across restarts", () => {
     const state = stateOver([endpoint], cacheFile());
     await state.advance();
     expect([state.stake.committees.length, state.stake.validators.size]).toEqual([0, 1]);
+  });
+});
+
+describe("ETH-19: an endpoint that has dropped history", () => {
+  const cacheFile = (): string => join(folder, "l1-events");
+  const WAYS: readonly Dropping[] = ["an error", "empty lists", "null blocks and empty lists"];
+
+  it.each(WAYS)("is noticed if it answers with %s, and the error says what helps", async (how) => {
+    begin();
+    l1.mine(500);
+    endpoint.behave = historyFrom(100n, how);
+    const state = stateOver();
+    await expect(state.advance()).rejects.toThrow(/events of the contracts are missing.*l1Urls.*l1Snapshot/);
+    expect([state.block, state.lightClient]).toEqual([undefined, undefined]);
+  });
+
+  it.each(WAYS)("is enough for a node whose cache is recent, if it answers with %s", async (how) => {
+    begin();
+    l1.mine(500);
+    await stateOver([endpoint], cacheFile()).advance();
+    endpoint.behave = historyFrom(100n, how);
+    l1.rotate(2, 1, 2, 3);
+    l1.mine(500);
+    const state = stateOver([endpoint], cacheFile());
+    await state.advance();
+    expect(state.stake.committees).toHaveLength(2);
+  });
+
+  it.each<readonly [string, () => void, string]>([
+    ["a registration", () => l1.register(4), "number of validators"],
+    ["a committee", () => l1.rotate(2, 1, 2), "number of committees"],
+    ["a new key", () => l1.emit("StakeTable", "KeyChanged", [3, hashOf("05"), "0x05"]), "key of validator 3"],
+    ["an exit", () => l1.emit("StakeTable", "ValidatorExited", [2]), "status of validator 2"],
+    ["a new operator", () => l1.emit("StakeTable", "OperatorChanged", [1, book.token]), "operator of validator 1"],
+    ["a lease", () => l1.emit("Leases", "Leased", [1n, 7n, book.token, hashOf("28"), 4_000n, 2n, 3n]), "lease 1"],
+    ["a freeze", () => l1.emit("L1LightClient", "LightClientFroze", [1]), "freeze"],
+    ["a handover", () => l1.emit("L1LightClient", "CommitteeTookOver", [1, 1, 99]), "light client's committee"],
+    ["a checkpoint", () => l1.emit("L1LightClient", "CheckpointAdvanced", [9, hashOf("09")]), "latest checkpoint"],
+  ])("cannot hide %s that happened while the node was down, and the cache is kept", async (_what, happen, named) => {
+    begin();
+    await stateOver([endpoint], cacheFile()).advance();
+    const cached = readFileSync(cacheFile(), "utf8");
+    happen();
+    endpoint.behave = historyFrom(l1.head + 1n, "empty lists");
+    l1.mine(CHECK_BLOCKS + 1n);
+    await expect(stateOver([endpoint], cacheFile()).advance()).rejects.toThrow(named);
+    expect(readFileSync(cacheFile(), "utf8")).toBe(cached);
+  });
+
+  it("cannot hide an event from a running node for longer than the next check", async () => {
+    begin();
+    const state = stateOver([endpoint], cacheFile());
+    await state.advance();
+    l1.emit("L1LightClient", "LightClientFroze", [1]);
+    endpoint.behave = (method) => (method === "eth_getLogs" ? { result: [] } : undefined);
+    await state.advance();
+    expect(state.lightClient?.isFrozen).toBe(false);
+    endpoint.behave = () => undefined;
+    l1.mine(CHECK_BLOCKS);
+    rmSync(cacheFile());
+    await state.advance();
+    expect(state.lightClient?.isFrozen).toBe(true);
+  });
+
+  it("gets no flood of requests: after two failures, the node waits for the next finalized block", async () => {
+    begin();
+    l1.mine(200);
+    endpoint.behave = historyFrom(20n, "an error");
+    const state = stateOver();
+    for (let i = 0; i < 2; i++) await expect(state.advance()).rejects.toThrow("pruned");
+    endpoint.behave = () => undefined;
+    await expect(state.advance()).rejects.toThrow("pruned");
+    l1.mine();
+    expect(await state.advance()).toBe(true);
+  });
+
+  it("is passed over for one that has the history", async () => {
+    begin();
+    l1.mine(200);
+    endpoint.behave = historyFrom(20n, "an error");
+    const state = stateOver([endpoint, await l1.endpoint()]);
+    await state.advance();
+    expect(state.stake.committees).toHaveLength(1);
+  });
+
+  it("may also serve no state but the very newest", async () => {
+    begin();
+    l1.mine(200);
+    endpoint.behave = (method, [, at]) =>
+      method === "eth_call" && at !== "latest" ? { error: { code: -32000, message: "missing trie node" } } : undefined;
+    expect(await stateOver().advance()).toBe(true);
+  });
+
+  it("events that are not final yet are no difference from the state, and stay invisible", async () => {
+    begin();
+    l1.mine(200);
+    l1.register(4);
+    l1.rotate(2, 1, 4);
+    l1.emit("L1LightClient", "CheckpointAdvanced", [9, hashOf("09")]);
+    l1.emit("L1LightClient", "LightClientFroze", [1]);
+    l1.depth = 10n;
+    const state = stateOver();
+    await state.advance();
+    expect([state.stake.validators.size, state.stake.committees.length]).toEqual([3, 1]);
+    expect(state.lightClient).toMatchObject({ isFrozen: false, height: 0n });
   });
 });

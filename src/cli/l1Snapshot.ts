@@ -1,0 +1,89 @@
+import type { Command } from "commander";
+
+import { readAddressBook } from "../l1/addressBook.ts";
+import { encodeEventFile, readEventFile, type EventFile } from "../l1/eventFile.ts";
+import { HISTORY_REMEDY, isHistoryGone, L1HistoryError } from "../l1/history.ts";
+import { L1DataError } from "../l1/l1Errors.ts";
+import { emptyReading, readingOf, readUpTo, type Reading, type ReadingOptions } from "../l1/reading.ts";
+import { messageOf } from "../runtime/errors.ts";
+import { writeFileDurably } from "../storage/durableFile.ts";
+import { connectTo } from "./account.ts";
+import { OptionError } from "./options.ts";
+import { report, type Report } from "./report.ts";
+import { addL1Options, type L1Options } from "./staking/connection.ts";
+import { busy, printNotice } from "./terminal.ts";
+
+/** `crema l1-snapshot`: the contracts' events in a file, for nodes whose L1 endpoints have dropped them. */
+export function addL1Snapshot(program: Command): void {
+  const snapshot = program
+    .command("l1-snapshot")
+    .description("keep the contracts' events in a file, for L1 endpoints that have dropped old logs");
+  const create = snapshot
+    .command("create")
+    .description("write all events up to L1's finalized block to a file")
+    .requiredOption("--out <file>", "the snapshot to write")
+    .option(
+      "--from <file>",
+      "an older snapshot or a node's l1-events to continue; needed if the endpoint lacks old logs",
+    );
+  addL1Options(create).action(async (options: L1Options & { readonly out: string; readonly from?: string }) => {
+    const { reading, events } = await readAll(options, options.from);
+    writeFileDurably(options.out, encodeEventFile(readAddressBook(options.addressBook), events));
+    report(options, summary(`${options.out} has`, reading, events));
+  });
+  const check = snapshot
+    .command("check")
+    .description("check a snapshot against the contracts' state, as a node does before it uses one")
+    .requiredOption("--in <file>", "the snapshot to check");
+  addL1Options(check).action(async (options: L1Options & { readonly in: string }) => {
+    const { reading, events } = await readAll(options, options.in);
+    report(options, summary(`${options.in} matches the contracts. With the newer events, it has`, reading, events));
+  });
+}
+
+async function readAll(options: L1Options, file: string | undefined): Promise<{ reading: Reading; events: EventFile }> {
+  const book = readAddressBook(options.addressBook);
+  const reading =
+    file === undefined
+      ? // Compare it with the state however short the chain is, as the node that uses it will.
+        { ...emptyReading(book), checked: undefined }
+      : await readEventFile(file, book)
+          .then((events) => readingOf(book, events, "snapshot"))
+          .catch((error: unknown) => {
+            throw new OptionError(`cannot use the snapshot ${file}: ${messageOf(error)}`);
+          });
+  const client = connectTo(options.l1Url, BigInt(book.chainId));
+  const warn = (message: string): void => printNotice(`Warning: ${message}.`);
+  try {
+    const events = await busy("Reading L1", catchUp({ client, book, logger: { warn, error: warn } }, reading), options);
+    return { reading, events };
+  } catch (error) {
+    if (!isHistoryGone(error)) throw error;
+    throw new L1HistoryError(
+      file === undefined
+        ? `the endpoint lacks some events: ${messageOf(error)}. Continue an older snapshot with --from, or ${HISTORY_REMEDY}`
+        : `${file} is wrong, or older than the endpoint's history: ${messageOf(error)}. Get a newer snapshot, or ${HISTORY_REMEDY}`,
+    );
+  } finally {
+    client.close();
+  }
+}
+
+async function catchUp(options: ReadingOptions, reading: Reading): Promise<EventFile> {
+  const block = await options.client.finalizedBlock();
+  const needed = reading.last?.number ?? BigInt(options.book.deployedAtBlock);
+  if (block === undefined || block.number < needed) {
+    throw new L1DataError(`the endpoint has not finalized block ${String(needed)} yet; try again later`);
+  }
+  const { last } = await readUpTo(options, reading, block);
+  return { ...last, logs: reading.logs };
+}
+
+function summary(subject: string, { folds: { stake } }: Reading, { number, hash, logs }: EventFile): Report {
+  const [validators, committees] = [stake.validators.size, stake.committees.length];
+  const counts = `validators: ${String(validators)}, committees: ${String(committees)}`;
+  return {
+    text: `${subject} all events up to L1 block ${String(number)} (${counts})`,
+    value: { l1Block: number, l1BlockHash: hash, events: logs.length, validators, committees },
+  };
+}
