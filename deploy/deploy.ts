@@ -1,10 +1,10 @@
 /** Deploys the contracts of a network, and checks a deployment. See docs/operating/deploying.md. */
-import { existsSync, writeFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 
 import { Command, Option } from "commander";
 import { parseEther, type Signer } from "ethers";
 
-import { connectTo, openWallet } from "../src/cli/account.ts";
+import { connectTo, mined, openWallet } from "../src/cli/account.ts";
 import { describeError } from "../src/cli/failure.ts";
 import { httpUrl, l1Address, recipientAddress, wholeNumber } from "../src/cli/options.ts";
 import { busy, print } from "../src/cli/terminal.ts";
@@ -13,14 +13,12 @@ import { developmentTokenAt } from "../src/l1/contracts.ts";
 import type { L1Client } from "../src/l1/l1Client.ts";
 import { readClusterFile } from "../src/node/clusterFile.ts";
 import { fromHex, toHex } from "../src/codec/hex.ts";
-import { sleep, systemClock } from "../src/runtime/clock.ts";
+import { writeFileDurably } from "../src/storage/durableFile.ts";
 import { checkNetwork, checkRemote, type Finding } from "./check.ts";
 import { constructions, remoteConstructions, type Settings } from "./constructions.ts";
 import { deployNetwork, deployRemote, DeploymentError } from "./deployment.ts";
 import { readParameters } from "./parameters.ts";
 import { writeSources } from "./sources.ts";
-
-const POLL_MS = 500;
 
 interface Options {
   readonly parameters: string;
@@ -98,7 +96,7 @@ function finish(bookFile: string, book: object, findings: readonly Finding[]): v
     report(differences);
     throw new DeploymentError("the deployed contracts do not match this build and its parameters: do not use them");
   }
-  writeFileSync(bookFile, `${JSON.stringify(book, null, 2)}\n`);
+  writeFileDurably(bookFile, `${JSON.stringify(book, null, 2)}\n`);
   print(`deployed and checked: ${bookFile}`);
 }
 
@@ -126,13 +124,8 @@ async function mint({ recipient, amount, ...options }: MintOptions): Promise<voi
     throw new DeploymentError("only a network with a development token can mint tokens");
   }
   await withL1(options, settings, async (client) => {
-    const sent = await developmentTokenAt(token, await openSigner(client, options)).mint(
-      recipient,
-      parseEther(String(amount)),
-    );
-    // If `wait` has to poll, ethers may leave a request in flight, and crashes the process when the client closes.
-    while ((await client.provider.getTransactionCount(sent.from)) <= sent.nonce) await sleep(systemClock, POLL_MS);
-    await sent.wait();
+    const minter = developmentTokenAt(token, await openSigner(client, options));
+    await mined(minter.mint(recipient, parseEther(String(amount))), Infinity);
     print(`minted ${String(amount)} tokens for ${recipient}`);
   });
 }

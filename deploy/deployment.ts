@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 
 import { formatEther, id, isError, type Signer } from "ethers";
 import { z } from "zod";
@@ -8,7 +8,9 @@ import { readCompiled } from "../src/l1/contractCode.ts";
 import { developmentTokenAt } from "../src/l1/contracts.ts";
 import type { Hex } from "../src/codec/hex.ts";
 import type { L1Client } from "../src/l1/l1Client.ts";
+import { awaitReceipt } from "../src/l1/receipt.ts";
 import { sleep, systemClock } from "../src/runtime/clock.ts";
+import { writeFileDurably } from "../src/storage/durableFile.ts";
 import { creationCode } from "./compiled.ts";
 import {
   constructions,
@@ -20,6 +22,7 @@ import {
   type OtherChain,
   type Settings,
 } from "./constructions.ts";
+import { estimateCreation } from "./cost.ts";
 
 /** The contracts cannot be deployed at their planned addresses. */
 export class DeploymentError extends Error {
@@ -30,9 +33,6 @@ const TOKEN_DECIMALS = 18n;
 const POLL_MS = 1_000;
 /** How long to wait for a pending transaction from an interrupted run. */
 const PENDING_MS_MAX = 600_000;
-/** The gas needed to deploy all contracts, rounded up. */
-const GAS = 17_000_000n;
-const REMOTE_GAS = 8_000_000n;
 /** Probes for the Osaka fork by running its CLZ opcode on 0, which returns 256. */
 const OSAKA_CODE = "0x5f1e5f5260205ff3";
 
@@ -56,10 +56,11 @@ export async function deployNetwork(
   say: (line: string) => void = () => undefined,
 ): Promise<AddressBook> {
   if (settings.parameters.token !== "development") await checkToken(client, settings.parameters.token);
-  const origin = await readOrigin(client, signer, { settings, planFile, gas: GAS });
-  const book = plannedBook(origin, settings);
-  await createAll(client, signer, constructions(book, settings), origin, say);
-  return book;
+  const contractsAt = (origin: Origin): readonly Construction[] =>
+    constructions(plannedBook(origin, settings), settings);
+  const origin = await readOrigin(client, signer, { settings, planFile, contractsAt });
+  await createAll(client, signer, contractsAt(origin), origin, say);
+  return plannedBook(origin, settings);
 }
 
 /** Like `deployNetwork`, for the contracts on another chain. `book` is the network's L1 address book. */
@@ -72,10 +73,11 @@ export async function deployRemote(
 ): Promise<RemoteBook> {
   const chain = { chainId: Number(client.chainId), l1Block };
   await checkChain(client, chain);
-  const origin = await readOrigin(client, signer, { settings: { book, settings, chain }, planFile, gas: REMOTE_GAS });
-  const remoteBook = plannedRemoteBook(origin, chain);
-  await createAll(client, signer, remoteConstructions(remoteBook, book, settings), origin, say);
-  return remoteBook;
+  const contractsAt = (origin: Origin): readonly Construction[] =>
+    remoteConstructions(plannedRemoteBook(origin, chain), book, settings);
+  const origin = await readOrigin(client, signer, { settings: { book, settings, chain }, planFile, contractsAt });
+  await createAll(client, signer, contractsAt(origin), origin, say);
+  return plannedRemoteBook(origin, chain);
 }
 
 async function checkChain({ provider }: L1Client, { l1Block }: OtherChain): Promise<void> {
@@ -116,11 +118,14 @@ interface Plan {
   /** All inputs of the deployment. */
   readonly settings: object;
   readonly planFile: string;
-  /** The total gas of the deployment. */
-  readonly gas: bigint;
+  readonly contractsAt: (origin: Origin) => readonly Construction[];
 }
 
-async function readOrigin(client: L1Client, signer: Signer, { settings, planFile, gas }: Plan): Promise<Origin> {
+async function readOrigin(
+  client: L1Client,
+  signer: Signer,
+  { settings, planFile, contractsAt }: Plan,
+): Promise<Origin> {
   const deployer = await signer.getAddress();
   const hash = id(
     JSON.stringify(settings, (_name, value: unknown) => (typeof value === "bigint" ? `${value}` : value)),
@@ -138,17 +143,25 @@ async function readOrigin(client: L1Client, signer: Signer, { settings, planFile
       `${planFile} belongs to a deployment ${other}: resume it with the same files and account, or start a new one with a different --address-book`,
     );
   }
-  await checkFunds(client, deployer, gas);
   const { number } = await client.latestBlock();
   const firstNonce = await signer.getNonce("pending");
   const made = { deployer, firstNonce, deployedAtBlock: Number(number), settings: hash };
-  writeFileSync(`${planFile}.new`, JSON.stringify(made));
-  renameSync(`${planFile}.new`, planFile);
+  await checkFunds(client, deployer, contractsAt(made));
+  writeFileDurably(planFile, JSON.stringify(made));
   return made;
 }
 
 /** Checks the balance up front, because a partial deployment is useless. */
-async function checkFunds({ provider }: L1Client, deployer: string, gas: bigint): Promise<void> {
+async function checkFunds({ provider }: L1Client, deployer: string, contracts: readonly Construction[]): Promise<void> {
+  let gas = 0n;
+  for (const contract of contracts) {
+    gas += await estimateCreation(provider, deployer, contract).catch((error: unknown) => {
+      if (!isError(error, "CALL_EXCEPTION")) throw error;
+      throw new DeploymentError(
+        `${contract.name} cannot be created: it needs more gas than this chain or endpoint allows in one transaction`,
+      );
+    });
+  }
   const [balance, { gasPrice }] = await Promise.all([provider.getBalance(deployer), provider.getFeeData()]);
   const cost = gas * (gasPrice ?? 0n);
   if (balance >= cost) return;
@@ -162,14 +175,19 @@ async function create(client: L1Client, signer: Signer, construction: Constructi
   const exists = async (): Promise<boolean> => (await client.provider.getCode(address)) !== "0x";
   if (await exists()) return;
   if ((await signer.getNonce("pending")) <= nonce) {
-    try {
-      const sent = await signer.sendTransaction({ data: creationCode(readCompiled(name), args), nonce });
-      await sent.wait();
-    } catch (error) {
-      if (!isError(error, "INSUFFICIENT_FUNDS")) throw error;
-      throw new DeploymentError(`the account has too little ether to create ${name}: send it some, and deploy again`);
+    const sent = await signer
+      .sendTransaction({ data: creationCode(readCompiled(name), args), nonce })
+      .catch((error: unknown) => {
+        if (!isError(error, "INSUFFICIENT_FUNDS")) throw error;
+        throw new DeploymentError(`the account has too little ether to create ${name}: send it some, and deploy again`);
+      });
+    const outcome = await awaitReceipt(sent, { clock: systemClock });
+    if (outcome?.kind === "mined") {
+      if (outcome.receipt.status === 1) return;
+      throw new DeploymentError(
+        `transaction ${outcome.receipt.hash} failed to create ${name}, so its address is no longer available: start over with a different --address-book`,
+      );
     }
-    return;
   }
   // The nonce is taken, either by an interrupted run or by another user of the account.
   const until = systemClock.monotonicMs() + PENDING_MS_MAX;

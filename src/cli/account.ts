@@ -1,8 +1,10 @@
-import { isCallException, isError, Wallet, type BaseWallet } from "ethers";
+import { isCallException, isError, Wallet, type BaseWallet, type TransactionReceipt } from "ethers";
 
 import { ConfigError } from "../config/configTable.ts";
 import { createL1Client, type L1Client } from "../l1/l1Client.ts";
-import { sleep, systemClock } from "../runtime/clock.ts";
+import { awaitReceipt, type Outcome, type Sent } from "../l1/receipt.ts";
+import { REPEAT_DELAYS_MS } from "../l1/repeater.ts";
+import { systemClock } from "../runtime/clock.ts";
 import { silentLogger } from "../runtime/logger.ts";
 import { readPasswordFile } from "../signer/keystore.ts";
 import { nodeFileSystem } from "../storage/nodeFileSystem.ts";
@@ -11,7 +13,8 @@ import { describeRevert, parseRevert } from "./revert.ts";
 /** How long a command keeps retrying a request while the endpoint is rate-limiting it. */
 const L1_PATIENCE_MS = 120_000;
 const L1_TIMEOUT_MS = 30_000;
-const RECEIPT_POLL_MS = 250;
+/** Unlike a service, a command has no next round, so it outlasts an outage of about ten seconds. */
+const COMMAND_DELAYS_MS = [...REPEAT_DELAYS_MS, 1_000, 2_000, 2_000, 2_000, 2_000];
 
 /** Connects a command to one endpoint. The caller closes the client. */
 export function connectTo(url: string, chainId: bigint): L1Client {
@@ -21,6 +24,7 @@ export function connectTo(url: string, chainId: bigint): L1Client {
     finality: { kind: "tag" },
     timeoutMs: L1_TIMEOUT_MS,
     patienceMs: L1_PATIENCE_MS,
+    repeatDelaysMs: COMMAND_DELAYS_MS,
     clock: systemClock,
     logger: silentLogger,
   });
@@ -55,21 +59,19 @@ export class TransactionError extends Error {
   }
 }
 
-/**
- * Waits until a transaction is mined. It polls, because the listeners behind ethers' own `wait()` leave a rejection unhandled
- * if L1 goes down, which ends the process.
- */
-export async function mined<Receipt>(
-  sending: Promise<{ readonly hash: string; wait(confirmations: number): Promise<Receipt | null> }>,
-): Promise<Receipt> {
+/** Waits until a transaction is mined. Throws unless it succeeds. */
+export async function mined(sending: Promise<Sent>, patienceMs = L1_PATIENCE_MS): Promise<TransactionReceipt> {
   const sent = await explained(sending);
-  const deadlineMs = systemClock.monotonicMs() + L1_PATIENCE_MS;
-  while (systemClock.monotonicMs() < deadlineMs) {
-    const receipt = await explained(sent.wait(0));
-    if (receipt !== null) return receipt;
-    await sleep(systemClock, RECEIPT_POLL_MS);
-  }
-  throw new TransactionError(`L1 transaction ${sent.hash} was not mined in time`);
+  const outcome = await awaitReceipt(sent, { clock: systemClock, patienceMs });
+  if (outcome === undefined) throw new TransactionError(`L1 transaction ${sent.hash} was not mined in time`);
+  return requireSuccess(sent, outcome);
+}
+
+/** Returns the receipt, unless the transaction reverted or was replaced. */
+export function requireSuccess({ hash }: Sent, { kind, receipt }: Outcome): TransactionReceipt {
+  if (kind === "replaced") throw new TransactionError(`transaction ${receipt.hash} has replaced ${hash}`);
+  if (receipt.status === 1) return receipt;
+  throw new TransactionError(`transaction ${receipt.hash} failed on Ethereum. You only paid its fee`);
 }
 
 /** Translates a call's errors into readable messages. */

@@ -236,11 +236,11 @@ describe("a staker using only the CLI", () => {
     const [, accountKeyFile = ""] = keyOf(staker);
     await withAccount({ addressBook: l1.layout.addressBook, l1Url: l1.url, accountKeyFile }, async (account) => {
       const call = await account.table.delegate.populateTransaction(77, 5n, 1n);
-      const paying = pay(account, call, { amount: 5n, gas: 0n }, { json: true });
+      const paying = pay(account, call, { amount: 5n }, { json: true });
       await expect(paying).rejects.toThrow("there is no validator 77");
       // The contract skips the reward for this validator without reverting.
       const reward = await account.table.reward.populateTransaction([77], [5n]);
-      const giving = pay(account, reward, { amount: 5n, gas: 0n }, { json: true });
+      const giving = pay(account, reward, { amount: 5n }, { json: true });
       await expect(giving).rejects.toThrow("took no tokens");
     });
     expect(await provider.getTransactionCount(staker.address)).toBe(sent + 6);
@@ -257,14 +257,19 @@ describe("a staker using only the CLI", () => {
       const { hash } = await pay(
         account,
         call,
-        { amount: 5n, gas: 0n },
-        { json: true, fee: { gas: 200_000n, prices } },
+        { amount: 5n },
+        { json: true, fee: { gas: 400_000n, approvalGas: 100_000n, prices } },
       );
       expect(await provider.getTransaction(hash)).toMatchObject(prices);
       const sent = await provider.getTransactionCount(staker.address);
-      const dear = pay(account, call, { amount: 5n, gas: 0n }, { json: true, fee: { gas: 30_000n, prices } });
+      const dear = pay(
+        account,
+        call,
+        { amount: 5n },
+        { json: true, fee: { gas: 30_000n, approvalGas: 10_000n, prices } },
+      );
       await expect(dear).rejects.toThrow("higher than quoted");
-      const stopped = pay(account, call, { amount: 5n, gas: 0n }, { json: true, stop: AbortSignal.abort() });
+      const stopped = pay(account, call, { amount: 5n }, { json: true, stop: AbortSignal.abort() });
       await expect(stopped).rejects.toThrow("nothing was sent");
       expect(await provider.getTransactionCount(staker.address)).toBe(sent);
     });
@@ -325,7 +330,7 @@ describe("a staker using only the CLI", () => {
       { addressBook: l1.layout.addressBook, l1Url: l1.url, accountKeyFile },
       async (account) => {
         const call = await account.table.delegate.populateTransaction(1, 5n, 1n);
-        return pay(account, call, { amount: 5n, gas: 0n }, { json: true });
+        return pay(account, call, { amount: 5n }, { json: true });
       },
     ).catch((error: unknown) => error);
     await provider.send("evm_setAutomine", [true]);

@@ -1,8 +1,7 @@
 import { id, isCallException, Signature, toBeHex, zeroPadValue, type TransactionReceipt } from "ethers";
 
 import { allowanceOf, approvalOf, permitFor, type Spending } from "../../l1/allowance.ts";
-import { isRangeTooLarge } from "../../l1/l1Logs.ts";
-import { inRanges, RangeSize } from "../../l1/ranges.ts";
+import { blockIfKept, readPastEvents } from "../../l1/pastEvents.ts";
 import { span } from "../../runtime/span.ts";
 import { explained, TransactionError } from "../account.ts";
 import { BrowserWalletError } from "../browserWallet/error.ts";
@@ -10,7 +9,7 @@ import { describeError } from "../failure.ts";
 import { parseRevert } from "../revert.ts";
 import { printNotice } from "../terminal.ts";
 import type { Account } from "./connection.ts";
-import { NotMinedError, signed, submit, type Call, type Waiting } from "./submission.ts";
+import { NotMinedError, signed, submit, type Call, type Fee, type Waiting } from "./submission.ts";
 import type { Payment } from "./transaction.ts";
 
 /** One hour of L1 blocks. */
@@ -22,7 +21,7 @@ export class ApprovalLeftError extends Error {
   override readonly name = "ApprovalLeftError";
 }
 
-function spendingOf({ client, book, address }: Account): Spending {
+export function spendingOf({ client, book, address }: Account): Spending {
   const { chainId, token, stakeTable } = book;
   return { provider: client.provider, chainId, token, owner: address, spender: stakeTable };
 }
@@ -55,19 +54,16 @@ export async function earlierPayment(
 ): Promise<string | undefined> {
   const { provider } = client;
   const newest = await client.latestBlock();
-  const from = newest.number - BigInt(RECENT_BLOCKS);
+  const to = Number(newest.number);
   const topics = [TRANSFER, zeroPadValue(address, 32), zeroPadValue(book.stakeTable, 32)];
-  const read = (fromBlock: bigint, toBlock: bigint) =>
-    provider.getLogs({ address: book.token, topics, fromBlock, toBlock });
-  const range = { from: from < 0n ? 0n : from, to: newest.number, size: new RangeSize(), read, isRangeTooLarge };
-  for await (const { found } of inRanges({ ...range, isBackward: true })) {
-    const same = found.findLast(({ data }) => data === toBeHex(amount, 32));
-    if (same === undefined) continue;
-    const block = await provider.getBlock(same.blockNumber);
-    const ago = span((Number(newest.timestamp) - (block?.timestamp ?? 0)) * 1_000);
-    return `you paid ${token.exact(amount)} ${ago} ago, in transaction ${same.transactionHash}. This would be an additional payment`;
-  }
-  return undefined;
+  const from = Math.max(book.deployedAtBlock, to - RECENT_BLOCKS);
+  const { logs, gap } = await readPastEvents(provider, { address: book.token, topics, from, to });
+  const same = logs.findLast(({ data }) => data === toBeHex(amount, 32));
+  if (same === undefined)
+    return gap && `a payment of the same amount in the last hour cannot be ruled out, because ${gap}`;
+  const block = await blockIfKept(provider, same.blockNumber);
+  const time = block === undefined ? "recently" : `${span((Number(newest.timestamp) - block.timestamp) * 1_000)} ago`;
+  return `you paid ${token.exact(amount)} ${time}, in transaction ${same.transactionHash}. This would be an additional payment`;
 }
 
 /** Approves exactly this amount for the stake table, pays, and revokes the approval if the payment fails. */
@@ -88,18 +84,28 @@ export async function pay(
   try {
     if (allowed !== amount) {
       allowed = amount;
-      await submit(account, approvalOf(spending, amount), waiting);
+      await submit(account, approvalOf(spending, amount), within(waiting, approvalGasOf));
     }
-    const receipt = await submit(account, call, waiting);
+    const receipt = await submit(account, call, within(waiting, callGasOf));
     if (takesTokens(account, receipt)) return receipt;
     // For example, a reward skips a validator that was slashed a moment ago.
     throw new TransactionError(`transaction ${receipt.hash} took no tokens from you`);
   } catch (error) {
     // If the approval is still pending or L1 is unreachable, assume that it takes effect.
     const left = mayBeMined(error) ? allowed : await allowanceOf(spending).catch(() => allowed);
-    if (left > 0n) await revoke(account, waiting, error);
+    if (left > 0n) await revoke(account, within(waiting, approvalGasOf), error);
     throw error;
   }
+}
+
+const approvalGasOf = ({ approvalGas }: Fee): bigint => approvalGas;
+/** The call must leave enough to revoke the approval. */
+const callGasOf = ({ gas, approvalGas }: Fee): bigint => gas - 2n * approvalGas;
+
+/** Limits one of several transactions to its part of the quoted fee. */
+function within(waiting: Waiting, gasOf: (fee: Fee) => bigint): Waiting {
+  const { fee } = waiting;
+  return fee === undefined ? waiting : { ...waiting, fee: { ...fee, gas: gasOf(fee) } };
 }
 
 function mayBeMined(error: unknown): boolean {

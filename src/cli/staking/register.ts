@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 
 import { Option, type Command } from "commander";
 
@@ -10,6 +10,7 @@ import { ConfigError } from "../../config/configTable.ts";
 import { readKeys } from "../../node/identity.ts";
 import { parseRegistrationFile, signRegistration, type RegistrationFile } from "../../node/registration.ts";
 import { messageOf } from "../../runtime/errors.ts";
+import { writeFileDurably } from "../../storage/durableFile.ts";
 import { percent } from "../format.ts";
 import { percentage, recipientAddress } from "../options.ts";
 import { addJsonOption, report, type ReportOptions } from "../report.ts";
@@ -17,8 +18,6 @@ import { busy } from "../terminal.ts";
 import type { Account, AccountOptions } from "./connection.ts";
 import { unbondingOf } from "./terms.ts";
 import { addTransactionAction, type Plan } from "./transaction.ts";
-
-const REGISTER_GAS = 400_000n;
 
 interface SignOptions extends ReportOptions {
   readonly keyDir: string;
@@ -72,7 +71,7 @@ async function sign(options: SignOptions): Promise<void> {
     stakeTable: book.stakeTable,
     address: options.address,
   });
-  writeFileSync(options.out, `${JSON.stringify(registration, null, 2)}\n`);
+  writeFileDurably(options.out, `${JSON.stringify(registration, null, 2)}\n`);
   const { keyHash } = registration;
   report(options, {
     text: `registration for key ${keyHash} written to ${options.out}`,
@@ -133,7 +132,7 @@ async function planRegistration(account: Account, options: SendOptions): Promise
       ["for a seat", `it also needs a stake of ${token.show(terms.minSeatStake)}, which anyone can delegate`],
     ],
     call: await table.register.populateTransaction(key, [...possession], options.commission, network),
-    payment: { amount: terms.bond, gas: REGISTER_GAS },
+    payment: { amount: terms.bond },
     event: "ValidatorRegistered",
     done: (event) => ({
       text: `You have registered validator ${event("id")}.`,

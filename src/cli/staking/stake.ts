@@ -11,9 +11,6 @@ import { showStake } from "./stakeView.ts";
 import { commissionOf, validatorWithTerms, nameOf, now, payoutOf, riskOf, unbondingOf } from "./terms.ts";
 import { addTransactionAction, type Plan } from "./transaction.ts";
 
-/** The first delegation of an account to a validator needs the most gas. */
-const DELEGATE_GAS = 150_000n;
-const REWARD_GAS = 140_000n;
 export const ID_MAX = 999_999_999;
 
 interface PoolOptions extends AccountOptions {
@@ -110,7 +107,6 @@ async function delegate(account: Account, options: PoolOptions): Promise<Plan> {
     call: await table.delegate.populateTransaction(id, amount, least),
     payment: {
       amount,
-      gas: DELEGATE_GAS,
       withPermit: (deadline, { v, r, s }) =>
         table.delegateWithPermit.populateTransaction(id, amount, least, deadline, v, r, s),
     },
@@ -253,7 +249,7 @@ async function reward(account: Account, options: PoolOptions): Promise<Plan> {
       ["the operator", `gets ${commissionOf(validator)} of it`],
     ],
     call: await table.reward.populateTransaction([id], [amount]),
-    payment: { amount, gas: REWARD_GAS },
+    payment: { amount },
     event: "Rewarded",
     done: () => ({
       text: `Validator ${String(id)} and its delegators received ${token.exact(amount)}.`,

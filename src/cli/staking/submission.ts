@@ -1,8 +1,5 @@
-import { setTimeout } from "node:timers/promises";
-
 import {
   BaseWallet,
-  isCallException,
   isError,
   keccak256,
   type TransactionReceipt,
@@ -11,14 +8,16 @@ import {
 } from "ethers";
 
 import { isL1Unavailable } from "../../l1/l1Errors.ts";
+import { awaitReceipt } from "../../l1/receipt.ts";
 import { systemClock } from "../../runtime/clock.ts";
 import { aborted } from "../../runtime/timeLimit.ts";
-import { explained, TransactionError } from "../account.ts";
+import { explained, requireSuccess, TransactionError } from "../account.ts";
 import { NotConfirmedError } from "../confirm.ts";
 import { describeError } from "../failure.ts";
 import type { ReportOptions } from "../report.ts";
 import { busy, printNotice } from "../terminal.ts";
 import type { Account } from "./connection.ts";
+import { withMargin } from "./gas.ts";
 
 export interface Call {
   readonly to: string;
@@ -27,7 +26,6 @@ export interface Call {
 
 /** When to warn that a transaction is slow. With a block every 12 seconds, most are mined much sooner. */
 const LONG_MS = 60_000;
-const POLL_MS = 1_000;
 
 /** The outcome of a transaction is unknown. It may still be mined. */
 export class NotMinedError extends Error {
@@ -47,7 +45,10 @@ export class NotMinedError extends Error {
 
 /** The highest fee that the user has agreed to. */
 export interface Fee {
+  /** The gas of all transactions of the command together. */
   readonly gas: bigint;
+  /** The part of `gas` for one approval, or for revoking it. */
+  readonly approvalGas: bigint;
   readonly prices: Pick<TransactionRequest, "type" | "gasPrice" | "maxFeePerGas" | "maxPriorityFeePerGas">;
 }
 
@@ -95,7 +96,10 @@ async function broadcast({ client }: Account, transaction: string): Promise<Tran
 
 async function priced(signer: BaseWallet, call: Call, { fee }: Waiting): Promise<TransactionRequest> {
   const request = await signer.populateTransaction({ ...call, ...fee?.prices });
-  if (fee === undefined || BigInt(request.gasLimit ?? 0) <= fee.gas) return request;
+  const estimate = BigInt(request.gasLimit ?? 0);
+  const wanted = withMargin(estimate);
+  const most = fee?.gas ?? wanted;
+  if (estimate <= most) return { ...request, gasLimit: wanted < most ? wanted : most };
   throw new TransactionError("the fee would be higher than quoted, so nothing was sent: run this again");
 }
 
@@ -112,24 +116,9 @@ async function unlessStopped<T>(work: Promise<T>, { stop }: Waiting, error: () =
 
 /** Waits until the transaction is mined, and keeps polling while L1 is unreachable. */
 async function receiptOf(sent: TransactionResponse, { stop }: Waiting): Promise<TransactionReceipt> {
-  while (stop?.aborted !== true) {
-    try {
-      // Once the nonce is used, either this transaction or the wallet's replacement for it has been mined.
-      const isOver = (await sent.provider.getTransactionCount(sent.from, "latest")) > sent.nonce;
-      const receipt = isOver ? await sent.wait(1, POLL_MS) : null;
-      if (receipt !== null) return receipt;
-    } catch (error) {
-      if (isError(error, "TRANSACTION_REPLACED")) {
-        // Wallets can speed up a transaction by resending it with a higher fee.
-        if (error.reason === "repriced" && error.receipt.status === 1) return error.receipt;
-        throw new TransactionError(`transaction ${error.replacement.hash} has replaced ${sent.hash}`);
-      }
-      if (isCallException(error)) {
-        throw new TransactionError(`transaction ${sent.hash} failed on Ethereum. You only paid its fee`);
-      }
-      if (!isError(error, "TIMEOUT") && !isL1Unavailable(error)) throw new NotMinedError(sent.hash, error);
-    }
-    await setTimeout(POLL_MS, undefined, stop && { signal: stop }).catch(() => undefined);
-  }
-  throw new NotMinedError(sent.hash);
+  const outcome = await awaitReceipt(sent, { clock: systemClock, signal: stop }).catch((error: unknown) => {
+    throw new NotMinedError(sent.hash, error);
+  });
+  if (outcome === undefined) throw new NotMinedError(sent.hash);
+  return requireSuccess(sent, outcome);
 }

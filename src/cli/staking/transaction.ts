@@ -9,11 +9,10 @@ import { ether } from "../format.ts";
 import { paragraphs, report, type Report } from "../report.ts";
 import { busy, printNotice, lineWidth } from "../terminal.ts";
 import { addAccountOptions, withAccount, type Account, type AccountOptions } from "./connection.ts";
-import { earlierPayment, pay, requireTokens } from "./payment.ts";
+import { quoteCall, quotePayment } from "./gas.ts";
+import { earlierPayment, pay, requireTokens, spendingOf } from "./payment.ts";
 import { submit, type Call, type Fee } from "./submission.ts";
 
-/** The gas that a transaction needs can change before it is mined. */
-const GAS_MARGIN_PERCENT = 125n;
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 /** Signals within this time count as one. Under npm, a Ctrl-C arrives twice: from the terminal, and forwarded. */
 const REPEAT_MS = 1_000;
@@ -35,8 +34,6 @@ export interface Plan {
 
 export interface Payment {
   readonly amount: bigint;
-  /** Gas limit of the call, which cannot be estimated without an approval. */
-  readonly gas: bigint;
   /** The same call with a permit, if the contract supports it. */
   readonly withPermit?: (deadline: number, signature: Signature) => Promise<Call>;
 }
@@ -131,9 +128,9 @@ async function check(account: Account, { call, payment }: Plan): Promise<Checked
     );
   }
   if (payment !== undefined) await requireTokens(account, call, payment);
-  const from = address;
-  const gas = payment?.gas ?? (await explained(provider.estimateGas({ ...call, from }), token.exact));
-  const gasMax = (gas * GAS_MARGIN_PERCENT) / 100n;
+  const gas = await (payment === undefined
+    ? quoteCall(account, call)
+    : quotePayment(account, spendingOf(account), call, payment.amount));
   const [{ gasPrice, maxFeePerGas, maxPriorityFeePerGas }, wei, tokens, earlier] = await Promise.all([
     provider.getFeeData(),
     provider.getBalance(address),
@@ -141,7 +138,7 @@ async function check(account: Account, { call, payment }: Plan): Promise<Checked
     payment === undefined ? undefined : earlierPayment(account, payment.amount),
   ]);
   const priceMax = maxFeePerGas ?? gasPrice ?? 0n;
-  const most = gasMax * priceMax;
+  const most = gas.most * priceMax;
   if (wei < most) {
     throw new TransactionError(`the fee can be up to ${ether(most)}, but ${address} has ${ether(wei)}`);
   }
@@ -149,7 +146,7 @@ async function check(account: Account, { call, payment }: Plan): Promise<Checked
     terms: [
       [
         "fee",
-        `about ${ether(gas * (gasPrice ?? 0n))}${signer instanceof BaseWallet ? `, and at most ${ether(most)}` : ""}`,
+        `about ${ether(gas.expected * (gasPrice ?? 0n))}${signer instanceof BaseWallet ? `, and at most ${ether(most)}` : ""}`,
       ],
       ["your account", `${address}, with ${token.show(tokens)} and ${ether(wei)}`],
       ...(earlier === undefined ? [] : [["ATTENTION", earlier] as const]),
@@ -157,7 +154,8 @@ async function check(account: Account, { call, payment }: Plan): Promise<Checked
     sent,
     priceMax,
     fee: {
-      gas: gasMax,
+      gas: gas.most,
+      approvalGas: gas.approvalMost,
       prices: maxFeePerGas === null ? { type: 0, gasPrice } : { type: 2, maxFeePerGas, maxPriorityFeePerGas },
     },
   };
