@@ -1,10 +1,11 @@
-import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { gunzipSync } from "node:zlib";
 
 import { createRpc, type Rpc } from "../opstack/rpc.ts";
 import { sleep, systemClock } from "../runtime/clock.ts";
+import { writeFileDurably } from "../storage/durableFile.ts";
 import { L1_BLOCK_SECONDS } from "./localCluster.ts";
 import { describeExit, ProcessError, type Managed, type Processes } from "./processes.ts";
 
@@ -115,8 +116,7 @@ export async function saveState(rpc: Rpc, file: string, signal: AbortSignal): Pr
   const state = String(await rpc.call("anvil_dumpState", []));
   // On a graceful shutdown, anvil writes its final state itself.
   if (signal.aborted) return;
-  writeFileSync(`${file}.new`, gunzipSync(Buffer.from(state.slice(2), "hex")));
-  renameSync(`${file}.new`, file);
+  writeFileDurably(file, gunzipSync(Buffer.from(state.slice(2), "hex")));
 }
 
 /** Saves a chain's state periodically so that a killed node can restart without losing finalized blocks. */

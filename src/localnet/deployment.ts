@@ -1,4 +1,3 @@
-import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 import type { Settings } from "../../deploy/constructions.ts";
@@ -7,6 +6,7 @@ import { readParameters } from "../../deploy/parameters.ts";
 import type { AddressBook } from "../l1/addressBook.ts";
 import type { L1Client } from "../l1/l1Client.ts";
 import { readClusterFile } from "../node/clusterFile.ts";
+import { writeFileDurably } from "../storage/durableFile.ts";
 import type { Layout } from "./layout.ts";
 import { ROOT } from "./tools.ts";
 
@@ -26,6 +26,6 @@ export async function deployContracts(
   const { addressBook } = layout;
   const signer = await l1.provider.getSigner(0);
   const book = await deployNetwork(l1, signer, contractSettings(layout), `${addressBook}.plan`, say);
-  writeFileSync(addressBook, `${JSON.stringify(book, null, 2)}\n`);
+  writeFileDurably(addressBook, `${JSON.stringify(book, null, 2)}\n`);
   return book;
 }

@@ -10,6 +10,8 @@ import type { L1Client } from "../l1/l1Client.ts";
 import { sleep, systemClock } from "../runtime/clock.ts";
 import type { LocalL1 } from "./anvil.ts";
 import type { DevChain } from "./devChain.ts";
+import { gethConfigAt } from "./l1Fork.ts";
+import type { L1Fork } from "./options.ts";
 import { describeExit, ProcessError, type Processes } from "./processes.ts";
 
 export interface GethOptions {
@@ -18,12 +20,14 @@ export interface GethOptions {
   readonly chainId: number;
   readonly blockSeconds: number;
   readonly port: number;
+  /** Applies to a new chain. Defaults to the forks of geth's developer mode. */
+  readonly fork?: L1Fork | undefined;
 }
 
 const START_TIMEOUT_MS = 30_000;
 const POLL_MS = 250;
 const GENESIS_FILE = "genesis.json";
-/** Matches Ethereum's gas limit, which leaves room to deploy 20 kB contracts. */
+/** The local chain's block gas limit matches Ethereum's, which has room for the largest contract under either fork. */
 const BLOCK_GAS = 60_000_000;
 const OUTPUT_BYTES_MAX = 1024 * 1024;
 
@@ -41,7 +45,7 @@ export async function startGeth(processes: Processes, options: GethOptions): Pro
       throw new ProcessError(`could not run ${binary} as geth: ${error instanceof Error ? error.message : ""}`);
     });
   // Reuse the chain from an earlier run, if there is one.
-  if (!existsSync(join(folder, GENESIS_FILE))) await createChain(folder, chainId, run);
+  if (!existsSync(join(folder, GENESIS_FILE))) await createChain(folder, options, run);
   const managed = processes.start({
     name: "l1",
     command: binary,
@@ -69,7 +73,7 @@ export async function startGeth(processes: Processes, options: GethOptions): Pro
 
 async function createChain(
   folder: string,
-  chainId: number,
+  { chainId, fork }: GethOptions,
   run: (...args: string[]) => Promise<{ stdout: string }>,
 ): Promise<void> {
   // geth uses the first account in its keystore as the developer account, and signs for it.
@@ -82,7 +86,8 @@ async function createChain(
   const genesis = genesisSchema.parse(JSON.parse((await run("--dev", "dumpgenesis")).stdout));
   const alloc = { ...genesis.alloc, [address]: { balance: toQuantity(parseEther("1000000")) } };
   const file = join(folder, GENESIS_FILE);
-  const own = { ...genesis, config: { ...genesis.config, chainId }, alloc, gasLimit: toQuantity(BLOCK_GAS) };
+  const config = fork === undefined ? genesis.config : gethConfigAt(fork, genesis.config);
+  const own = { ...genesis, config: { ...config, chainId }, alloc, gasLimit: toQuantity(BLOCK_GAS) };
   writeFileSync(file, JSON.stringify(own));
   await run("init", "--datadir", folder, "--state.scheme", "hash", file);
 }

@@ -1,9 +1,10 @@
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 
 import { readClusterFile } from "../node/clusterFile.ts";
 import type * as ClusterConfig from "../protocol/ClusterConfig.ts";
+import { writeFileDurably } from "../storage/durableFile.ts";
 import { CLUSTER_NAME } from "./localCluster.ts";
 import { StartError } from "./options.ts";
 
@@ -55,9 +56,9 @@ export function clearUnfinished({ dataDir, clusterFile }: Layout): void {
 }
 
 export function writeCluster(layout: Layout, cluster: ClusterConfig.ClusterConfig): void {
-  writeFileSync(layout.clusterFile, `${JSON.stringify(cluster, null, 2)}\n`);
+  writeFileDurably(layout.clusterFile, `${JSON.stringify(cluster, null, 2)}\n`);
 }
 
 export function writeSecret(path: string, text: string): void {
-  writeFileSync(path, `${text}\n`, { mode: 0o600 });
+  writeFileDurably(path, `${text}\n`, { mode: 0o600 });
 }

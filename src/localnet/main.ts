@@ -1,8 +1,8 @@
 import { Command, Option } from "commander";
 
 import { reportFailure } from "../cli/failure.ts";
-import { whole } from "../cli/options.ts";
-import { BLOCKS_MAX, VALIDATORS_MAX, VALIDATORS_MIN } from "./options.ts";
+import { OptionError, whole } from "../cli/options.ts";
+import { BLOCKS_MAX, L1_FORKS, VALIDATORS_MAX, VALIDATORS_MIN, type L1Fork } from "./options.ts";
 import { findBinaries } from "./opStack/binaries.ts";
 import { runLocalNetwork } from "./run.ts";
 import { UNBONDING_SECONDS_MAX } from "./visitors.ts";
@@ -14,6 +14,7 @@ interface Options {
   readonly validators: number;
   readonly data?: string;
   readonly geth?: string;
+  readonly l1Fork?: L1Fork;
   readonly opStack?: boolean;
   readonly swaps?: boolean;
   readonly rollups: boolean;
@@ -44,6 +45,9 @@ const program = new Command("npm start --")
   .option("--data <directory>", "keep everything here instead of in a temporary directory")
   .option("--geth <path>", "use this geth as L1; finality takes half a minute, and no bandwidth is leased")
   .addOption(
+    new Option("--l1-fork <name>", "the fork that L1 runs; amsterdam (Glamsterdam) needs --geth").choices(L1_FORKS),
+  )
+  .addOption(
     new Option("--op-stack", "also run an OP Stack chain, using the binaries at OP_NODE and OP_GETH").conflicts([
       "blocks",
       "chaos",
@@ -68,6 +72,9 @@ const program = new Command("npm start --")
     TIMEOUT_SECONDS,
   )
   .action(async (options: Options) => {
+    if (options.l1Fork === "amsterdam" && options.geth === undefined) {
+      throw new OptionError("--l1-fork amsterdam needs --geth <path>, because the bundled anvil cannot run that fork");
+    }
     const outcome = await runLocalNetwork({
       blocks: options.blocks,
       json: options.json === true,
@@ -75,6 +82,7 @@ const program = new Command("npm start --")
       validators: options.validators,
       dataDir: options.data,
       ...(options.geth !== undefined && { geth: options.geth }),
+      ...(options.l1Fork !== undefined && { l1Fork: options.l1Fork }),
       ...(options.opStack === true && { opStack: findBinaries(process.env) }),
       ...(options.swaps === true && { hasSwaps: true }),
       hasRollups: options.rollups && options.opStack !== true && options.swaps !== true,

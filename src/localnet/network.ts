@@ -1,4 +1,4 @@
-import { existsSync, writeFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 
 import { systemClock } from "../runtime/clock.ts";
@@ -14,10 +14,12 @@ import type { Client, ClientOptions } from "../sdk/client.ts";
 import { l1Committees } from "../sdk/l1Committees.ts";
 import { leaseWithKey } from "../sdk/lease.ts";
 import { readNetworkFile, type NetworkFile } from "../sdk/networkFile.ts";
+import { writeFileDurably } from "../storage/durableFile.ts";
 import { keepState, startAnvil, type LocalL1 } from "./anvil.ts";
 import { deployContracts } from "./deployment.ts";
 import { devChain, type DevChain } from "./devChain.ts";
 import { gethChain, startGeth } from "./geth.ts";
+import { requireFork } from "./l1Fork.ts";
 import { SECONDS_PER_DAY, takeLeases, type LocalLease } from "./leases.ts";
 import { clearUnfinished, writeCluster, type Layout } from "./layout.ts";
 import { L1_BLOCK_SECONDS, L1_CHAIN_ID, localClusterConfig } from "./localCluster.ts";
@@ -125,9 +127,10 @@ export async function bringUp({
   // If L1 chose its own port, it might take one that is reserved for another process.
   const l1Port = saved === undefined ? (options.l1Port ?? freeL1Port) : portOf(saved.l1Url);
   progress.step("starting L1");
-  const [node, bls] = await Promise.all([startL1(processes, layout, l1Port, geth), openBls()]);
+  const [node, bls] = await Promise.all([startL1(processes, layout, l1Port, options), openBls()]);
   progress.event("l1", `L1 is at ${node.url} (process ${String(node.process.pid)})`);
   const l1 = openChain(node.url, L1_CHAIN_ID);
+  if (options.l1Fork !== undefined) await requireFork(l1.provider, options.l1Fork);
   const chain = geth === undefined ? devChain(l1.provider) : gethChain(l1);
   const contracts = saved === undefined ? buildContracts(signal, progress) : Promise.resolve();
   // The page recognizes the stake table by its bytecode, so the contracts must be built first.
@@ -183,7 +186,7 @@ export async function bringUp({
   const save = (): void => {
     const nodeUrls = validators.map(({ apiUrl }) => apiUrl);
     const addresses = { l1Url: node.url, nodeUrls, relayerUrl: relayer.url, epochLength: cluster.epochLength, ...book };
-    writeFileSync(layout.networkFile, `${JSON.stringify(addresses, null, 2)}\n`);
+    writeFileDurably(layout.networkFile, `${JSON.stringify(addresses, null, 2)}\n`);
   };
   save();
   await onPrepared?.({ layout, cluster, book, l1, validators, relayer });
@@ -252,12 +255,16 @@ function startL1(
   processes: Processes,
   { dataDir }: Layout,
   port: number,
-  binary: string | undefined,
+  { geth: binary, l1Fork: fork }: StartOptions,
 ): Promise<LocalL1> {
   const where = { dataDir, chainId: L1_CHAIN_ID, port };
-  if (binary !== undefined) return startGeth(processes, { ...where, binary, blockSeconds: L1_BLOCK_SECONDS });
+  if (binary !== undefined) return startGeth(processes, { ...where, binary, fork, blockSeconds: L1_BLOCK_SECONDS });
   // Leases start on the following day, so the local L1 starts one day in the past.
-  return startAnvil(processes, { ...where, behindSeconds: SECONDS_PER_DAY });
+  return startAnvil(processes, {
+    ...where,
+    behindSeconds: SECONDS_PER_DAY,
+    ...(fork !== undefined && { hardfork: fork }),
+  });
 }
 
 const nameOf = (index: number): string => `validator-${String(index + 1)}`;

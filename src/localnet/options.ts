@@ -1,5 +1,9 @@
 import type { Binaries } from "./opStack/binaries.ts";
 
+export const L1_FORKS = ["osaka", "amsterdam"] as const;
+/** A fork by the name of its execution layer. Amsterdam is that of Glamsterdam. */
+export type L1Fork = (typeof L1_FORKS)[number];
+
 /** The options of `npm start`. */
 export interface StartOptions {
   /** Exit once this many blocks are finalized and checkpointed on L1. If unset, run until interrupted. */
@@ -14,6 +18,8 @@ export interface StartOptions {
   readonly dataDir: string | undefined;
   /** The path of a geth binary to use as L1 instead of anvil. */
   readonly geth?: string;
+  /** The fork that L1 runs. Defaults to the L1 node's own choice. */
+  readonly l1Fork?: L1Fork;
   /** Whether to run the demo rollups. Defaults to true. */
   readonly hasRollups?: boolean;
   /** Whether another validator joins after startup. Defaults to true. */

@@ -8,8 +8,8 @@ import type { RegistrationFile } from "../node/registration.ts";
 import { sleep, systemClock } from "../runtime/clock.ts";
 import { mined } from "../cli/account.ts";
 
-/** The ether that each account receives for gas. */
-const GAS_FUNDS = parseEther("100");
+/** The ether that each account receives, far more than any fork charges it. */
+const ACCOUNT_WEI = parseEther("100");
 /** Each validator gets a base delegation plus one step per list position, so that the weights differ. */
 const DELEGATION = parseEther("1000");
 const DELEGATION_STEP = parseEther("100");
@@ -41,7 +41,7 @@ export async function createStakers(provider: RpcProvider, book: AddressBook): P
 
   async function fundedWallet(): Promise<Wallet> {
     const wallet = new Wallet(Wallet.createRandom().privateKey, provider);
-    await mined(bank.sendTransaction({ to: wallet.address, value: GAS_FUNDS }));
+    await mined(bank.sendTransaction({ to: wallet.address, value: ACCOUNT_WEI }));
     return wallet;
   }
 

@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { Wallet, type Provider } from "ethers";
@@ -11,6 +11,7 @@ import { sleep, systemClock } from "../runtime/clock.ts";
 import { systemRandom } from "../runtime/random.ts";
 import { createValidatorKeys } from "../signer/validatorKeys.ts";
 import { nodeFileSystem } from "../storage/nodeFileSystem.ts";
+import { writeFileDurably } from "../storage/durableFile.ts";
 import { writeSecret, type Layout } from "./layout.ts";
 import { L1_CHAIN_ID } from "./localCluster.ts";
 import { StartError } from "./options.ts";
@@ -96,8 +97,8 @@ export async function prepareValidator(
     browserL1Url: setup.l1Url,
     gateways: [...gateways],
   };
-  writeFileSync(configFile, `${JSON.stringify(config, null, 2)}\n`);
-  writeFileSync(join(dataDir, REGISTRATION_FILE), JSON.stringify(registration));
+  writeFileDurably(configFile, `${JSON.stringify(config, null, 2)}\n`);
+  writeFileDurably(join(dataDir, REGISTRATION_FILE), JSON.stringify(registration));
   writeSecret(join(dataDir, OPERATOR_FILE), operator.privateKey);
   const apiUrl = `http://${HOST}:${String(ports.api)}`;
   return { name, operator, registration, apiUrl, configFile, process: undefined };

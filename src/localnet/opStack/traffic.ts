@@ -1,5 +1,6 @@
 import { keccak256, type Wallet } from "ethers";
 
+import { quantity } from "../../l1/quantity.ts";
 import type { Rpc } from "../../opstack/rpc.ts";
 import { sleep, systemClock } from "../../runtime/clock.ts";
 import { keepNewest } from "../../runtime/keepNewest.ts";
@@ -31,7 +32,6 @@ export interface TrafficOptions {
 
 /** The number of recent transfers to keep. */
 const TRANSFERS_MAX = 100_000;
-const GAS_LIMIT = 21_000;
 const MAX_FEE = 10_000_000_000;
 const TIP = 1_000_000;
 const POLL_MS = 100;
@@ -42,11 +42,25 @@ export function startTraffic(options: TrafficOptions): Traffic {
   const transfers = new Map<string, Transfer>();
   let isRunning = true;
 
+  /** Asks until a client answers, or the users are stopped. */
+  async function estimate(from: Wallet, to: Wallet): Promise<bigint> {
+    const transfer = { from: from.address, to: to.address, value: "0x1" };
+    while (isRunning) {
+      for (const rpc of options.targets()) {
+        const { data } = quantity.safeParse(await rpc.call("eth_estimateGas", [transfer]).catch(() => undefined));
+        if (data !== undefined) return data;
+      }
+      await sleep(systemClock, POLL_MS);
+    }
+    return 0n;
+  }
+
   async function spend(from: Wallet, index: number): Promise<void> {
     const { accounts, chainId, targets, restMs } = options;
     const to = accounts[(index + 1) % accounts.length] ?? from;
+    const gasLimit = await estimate(from, to);
     for (let nonce = 0; isRunning; nonce++) {
-      const fees = { gasLimit: GAS_LIMIT, maxFeePerGas: MAX_FEE, maxPriorityFeePerGas: TIP };
+      const fees = { gasLimit, maxFeePerGas: MAX_FEE, maxPriorityFeePerGas: TIP };
       const bytes = await from.signTransaction({ type: 2, chainId, nonce, to: to.address, value: 1, ...fees });
       const transfer: Transfer = { hash: keccak256(bytes), sentMs: systemClock.monotonicMs() };
       transfers.set(transfer.hash, transfer);

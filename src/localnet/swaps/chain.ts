@@ -1,7 +1,6 @@
-import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-import { ContractFactory, MaxUint256, parseEther, toQuantity, type Wallet } from "ethers";
+import { MaxUint256, parseEther, toQuantity, type Wallet } from "ethers";
 
 import { deployRemote } from "../../../deploy/deployment.ts";
 import { mined } from "../../cli/account.ts";
@@ -19,6 +18,8 @@ import { createService, type Service } from "../opStack/service.ts";
 import { freePorts } from "../ports.ts";
 import type { Processes } from "../processes.ts";
 import { ROOT } from "../tools.ts";
+import { expectPresent } from "../../runtime/assert.ts";
+import { writeFileDurably } from "../../storage/durableFile.ts";
 import { createL1Block, L1_BLOCK } from "./l1Block.ts";
 import type { SequencerSettings } from "./sequencer.ts";
 
@@ -71,7 +72,7 @@ export async function createChain(options: ChainOptions): Promise<LocalChain> {
   const bookFile = join(dataDir, `${name}.json`);
   const network = { book: l1Book, settings: contractSettings(layout), l1Block: toHex(fromHex(L1_BLOCK)) };
   const book = await deployRemote(client, await client.provider.getSigner(0), network, `${bookFile}.plan`);
-  writeFileSync(bookFile, `${JSON.stringify(book, null, 2)}\n`);
+  writeFileDurably(bookFile, `${JSON.stringify(book, null, 2)}\n`);
   const token = await deployToken(client, book, traders);
   client.close();
   await rpc.call("evm_setAutomine", [false]);
@@ -100,10 +101,8 @@ export async function createChain(options: ChainOptions): Promise<LocalChain> {
 
 async function deployToken({ provider }: L1Client, { swaps }: RemoteBook, traders: readonly Wallet[]): Promise<Hex> {
   const bank = await provider.getSigner(0);
-  const { abi, bytecode } = readCompiled("DevelopmentToken");
-  const deployed = await new ContractFactory(abi, bytecode, bank).deploy();
-  await deployed.waitForDeployment();
-  const address = await deployed.getAddress();
+  const { contractAddress } = await mined(bank.sendTransaction({ data: readCompiled("DevelopmentToken").bytecode }));
+  const address = expectPresent(contractAddress, "the address of a new contract");
   for (const trader of traders) {
     await mined(developmentTokenAt(address, bank).mint(trader.address, TOKENS));
     await mined(developmentTokenAt(address, trader.connect(provider)).approve(swaps, MaxUint256));

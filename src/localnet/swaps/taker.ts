@@ -2,7 +2,7 @@
  * A taker that swaps back and forth between two chains: `node taker.ts <settings as JSON>`. It saves each swap to a file
  * before locking tokens, and settles the saved swaps after a crash. The demo shows its output to the user.
  */
-import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 
 import { formatEther, parseEther, Wallet } from "ethers";
 import * as z from "zod";
@@ -14,6 +14,7 @@ import { clientFromNetworkFile, readNetworkFile } from "../../sdk/networkFile.ts
 import { swapId, type Swap } from "../../sdk/swapContract.ts";
 import { parseSwap, swapToJson } from "../../sdk/swapQuote.ts";
 import { lockSwap } from "../../sdk/swapTaker.ts";
+import { writeFileDurably } from "../../storage/durableFile.ts";
 import { finish, quote, takerChain, tradedChain, type Taker } from "./trade.ts";
 
 const settingsSchema = z.object({
@@ -53,8 +54,7 @@ await runUntilStopped("taker", "error", async (_logger, signal) => {
   const open = new Map<string, Swap>();
 
   function save(): void {
-    writeFileSync(`${swapsFile}.new`, `${JSON.stringify([...open.values()].map(swapToJson))}\n`);
-    renameSync(`${swapsFile}.new`, swapsFile);
+    writeFileDurably(swapsFile, `${JSON.stringify([...open.values()].map(swapToJson))}\n`);
   }
 
   /** Follows a swap until it is settled. `signedMs` is when the taker signed, and is unknown after a crash. */
