@@ -1,4 +1,4 @@
-import type { Draft } from "./drafts.ts";
+import { withinBlock, type Draft } from "./drafts.ts";
 import type { ClientSources, ScheduledDuty, Sources, State } from "./duty.ts";
 import { createEvidence } from "./evidence.ts";
 import { createFollow, type FollowSources } from "./follow.ts";
@@ -6,6 +6,7 @@ import { createCopyFreeze, freeze, freezeByHistory, freezeSlashed } from "./free
 import { Installation } from "./install.ts";
 import { recordOutage } from "./outage.ts";
 import { createPost } from "./post.ts";
+import { createProofProbe } from "./proofProbe.ts";
 import { createResume } from "./resume.ts";
 import { pay, rotate, settle } from "./stakeTable.ts";
 
@@ -19,7 +20,10 @@ interface Entry<S> {
 }
 
 function withSources<S>(entries: readonly Entry<S>[], sources: S): readonly ScheduledDuty[] {
-  return entries.map(({ duty, ...entry }) => ({ ...entry, draft: (state) => duty(state, sources) }));
+  return entries.map(({ duty, ...entry }) => ({
+    ...entry,
+    draft: async (state) => (await duty(state, sources)).map((draft) => withinBlock(draft, state.head.gasLimit)),
+  }));
 }
 
 /** The duties on L1, in the order in which a round runs them. */
@@ -47,6 +51,7 @@ export function createRemoteDuties(sources: ClientSources, l1: FollowSources): r
   const installation = new Installation();
   const duties: readonly Entry<ClientSources>[] = [
     { name: "follow L1", duty: createFollow(installation, l1) },
+    { name: "probe proofs", duty: createProofProbe(l1) },
     { name: "install", duty: installation.duty },
     { name: "freeze", duty: freeze },
     { name: "post", duty: createPost(installation) },

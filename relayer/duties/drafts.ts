@@ -17,10 +17,8 @@ export const PRIORITY = {
   pay: 9,
 } as const;
 
-/** L1's gas limit for a single transaction (EIP-7825). */
-export const TRANSACTION_GAS_MAX = 1n << 24n;
-/** Several times the highest gas use observed for `advance`. */
-export const ADVANCE_GAS_MAX = 1_500_000n;
+/** A draft without a bound of its own. `withinBlock` replaces it. */
+export const ANY_GAS = BigInt(Number.MAX_SAFE_INTEGER);
 
 const NOW_MS = 0;
 const NEVER_MS = Number.MAX_SAFE_INTEGER;
@@ -32,6 +30,11 @@ export function toIntent(chainId: bigint, draft: Draft): Intent {
   return { ...draft, id: intentId(chainId, draft.label, draft.to, draft.data) };
 }
 
+/** No transaction may have more gas than a block. How much less it may have depends on the fork, and is left to L1. */
+export function withinBlock(draft: Draft, blockGasLimit = ANY_GAS): Draft {
+  return draft.gasMax > blockGasLimit ? { ...draft, gasMax: blockGasLimit } : draft;
+}
+
 /**
  * Drafts an intent that is never superseded. FEE-4: `resume` and every kind with a higher priority use the urgent fee ceiling
  * immediately, and the others never do.
@@ -39,5 +42,5 @@ export function toIntent(chainId: bigint, draft: Draft): Intent {
 export function standalone(label: string, to: string, data: string, kind: keyof typeof PRIORITY): Draft {
   const priority = PRIORITY[kind];
   const urgentAtMs = priority <= PRIORITY.resume ? NOW_MS : NEVER_MS;
-  return { label, group: "", rank: 0n, priority, to, data, gasMax: TRANSACTION_GAS_MAX, urgentAtMs };
+  return { label, group: "", rank: 0n, priority, to, data, gasMax: ANY_GAS, urgentAtMs };
 }

@@ -15,7 +15,7 @@ import type { PostPolicy } from "./nextPost.ts";
 /** State of a light client and of Crema at the beginning of a round. */
 export interface State {
   /** The newest block of the client's chain. Time in seconds. */
-  readonly head: { readonly number: bigint; readonly time: bigint };
+  readonly head: { readonly number: bigint; readonly time: bigint; readonly gasLimit?: bigint };
   readonly client: ClientState;
   readonly newestCommittee: CommitteeId;
   /** Each node's newest final block, highest first. Empty if no node responds. */

@@ -12,6 +12,7 @@ import { standalone, type Draft } from "./drafts.ts";
 import type { ClientDuty, ClientSources, State } from "./duty.ts";
 import type { Installation } from "./install.ts";
 import { decidePost } from "./post.ts";
+import { PROVABLE_BLOCKS } from "./proofProbe.ts";
 
 /** L1, and a client on another chain that follows it. */
 export interface FollowSources {
@@ -26,9 +27,6 @@ export interface FollowSources {
   /** The time of a freeze that the operator wants lifted although L1 does not share it, or 0. */
   readonly liftFrozenAt: bigint;
 }
-
-/** L1 nodes serve storage proofs for the last 128 blocks. The margin leaves time to send the transaction. */
-const PROVABLE_BLOCKS = 100n;
 
 /** Whether a fork has frozen this client but not L1's. A new client is frozen too, but its `frozenAt` is 0. */
 function isFrozenAlone(own: Standing & { readonly frozenAt: bigint }, l1: Standing): boolean {

@@ -1,10 +1,13 @@
 import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
 import { isHandover } from "../../src/protocol/Header.ts";
 import { encodeAdvance } from "../l1/encode.ts";
-import { ADVANCE_GAS_MAX, PRIORITY, type Draft } from "./drafts.ts";
+import { ANY_GAS, PRIORITY, type Draft } from "./drafts.ts";
 import type { ClientDuty, ClientSources, State } from "./duty.ts";
 import type { Installation } from "./install.ts";
 import { nextPost, type Post } from "./nextPost.ts";
+
+/** A block has room for more than a hundred `advance` calls. The relayer does not pay for one that is bloated far beyond that. */
+const ADVANCES_PER_BLOCK = 20n;
 
 /** Decides which block to post now, if any. */
 export async function decidePost(
@@ -39,7 +42,7 @@ export function createPost(installation: Installation): ClientDuty {
     const { header } = decision.finalized;
     const needed = isHandover(header) ? [header.committee, header.nextCommittee] : [header.committee];
     const { drafts, isComplete } = await installation.of(needed, sources);
-    return isComplete ? [...drafts, draftOf(decision, sources)] : drafts;
+    return isComplete ? [...drafts, draftOf(decision, state, sources)] : drafts;
   };
 }
 
@@ -48,7 +51,11 @@ function groupOf({ header }: FinalizedHeader): string {
   return `light-client-${header.committee.toString()}`;
 }
 
-function draftOf(post: Extract<Post, { finalized: FinalizedHeader }>, { contracts }: ClientSources): Draft {
+function draftOf(
+  post: Extract<Post, { finalized: FinalizedHeader }>,
+  { head }: State,
+  { contracts }: ClientSources,
+): Draft {
   const { header } = post.finalized;
   const isChange = post.kind === "handover";
   return {
@@ -58,7 +65,7 @@ function draftOf(post: Extract<Post, { finalized: FinalizedHeader }>, { contract
     priority: isChange ? PRIORITY.handover : PRIORITY.advance,
     to: contracts.lightClient,
     data: encodeAdvance(post.finalized),
-    gasMax: ADVANCE_GAS_MAX,
+    gasMax: (head.gasLimit ?? ANY_GAS) / ADVANCES_PER_BLOCK,
     urgentAtMs: post.urgentAtMs,
   };
 }

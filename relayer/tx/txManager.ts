@@ -94,7 +94,9 @@ interface Content {
   readonly purpose: Purpose;
 }
 
-const EMPTY_TRANSFER: Content = { record: undefined, gasLimit: 21_000n, purpose: "cancel" };
+function gasLimitOf(slot: SlotRecord): bigint {
+  return Transaction.from(lastAttempt(slot).raw).gasLimit;
+}
 
 /**
  * The only sender for a key on a chain. `tick` reads the chain and performs the step that `nextStep` chooses for each
@@ -300,15 +302,15 @@ export class TxManager {
       this.#broadcaster.forget(slot.nonce);
       return;
     }
-    const content = await this.#replacement(purpose, carried);
+    const content = (await this.#replacement(purpose, carried)) ?? (await this.#emptyTransfer(slot));
     const isSuperseded = content.purpose === "supersede" && carried !== undefined;
     const label = content.record?.intent.label ?? "";
     await this.#submit(slot, content, fees, isSuperseded ? [dropped(carried, `superseded by ${label}`)] : []);
   }
 
-  /** Chooses the replacement's content. If the call would now revert, an empty transfer consumes its nonce. */
-  async #replacement(purpose: Replacement, carried: IntentRecord | undefined): Promise<Content> {
-    if (purpose === "cancel" || carried === undefined) return EMPTY_TRANSFER;
+  /** Chooses the replacement's content. Returns undefined if the call is no longer wanted, or would now revert. */
+  async #replacement(purpose: Replacement, carried: IntentRecord | undefined): Promise<Content | undefined> {
+    if (purpose === "cancel" || carried === undefined) return undefined;
     if (purpose === "supersede") {
       const newest = plannedIntents(this.#ports.outbox).find(({ intent }) => supersedes(intent, carried.intent));
       const gas = newest === undefined ? "refused" : await this.#preflight(newest);
@@ -318,7 +320,25 @@ export class TxManager {
     // Keep the gas limit, because a new estimate would include the effect of the pending transaction. If L1 is
     // unavailable, rely on the earlier simulation, since nothing else can be sent until this nonce is used.
     const gasLimit = gas === "refused" ? gas : (carried.gasLimit ?? gas);
-    return typeof gasLimit === "bigint" ? { record: carried, gasLimit, purpose: "bump" } : EMPTY_TRANSFER;
+    return typeof gasLimit === "bigint" ? { record: carried, gasLimit, purpose: "bump" } : undefined;
+  }
+
+  /** If L1 gives no estimate, this takes the gas limit of an earlier transaction, since none needs less gas. */
+  async #emptyTransfer(earlier: SlotRecord): Promise<Content> {
+    const estimate = await this.#estimate({ to: this.#ports.signer.address, data: "0x" });
+    return { record: undefined, gasLimit: estimate ?? gasLimitOf(earlier), purpose: "cancel" };
+  }
+
+  /** Returns undefined if the call reverts or L1 does not answer. */
+  async #estimate({ to, data }: Pick<Intent, "to" | "data">): Promise<bigint | undefined> {
+    const { chain, signer, logger } = this.#ports;
+    try {
+      const outcome = await chain.simulate({ from: signer.address, to, data });
+      return outcome.kind === "ok" ? outcome.gas : undefined;
+    } catch (error) {
+      logger.warn("failed to simulate a call on L1", { to, error });
+      return undefined;
+    }
   }
 
   /**
@@ -327,9 +347,10 @@ export class TxManager {
    */
   async #fillGap(view: ChainView): Promise<void> {
     const free = this.#freeNonce(view);
-    if (!this.#ports.outbox.slots().some(({ nonce }) => nonce > free)) return;
+    const blocked = this.#ports.outbox.slots().find(({ nonce }) => nonce > free);
+    if (blocked === undefined) return;
     const fees = await this.#price(undefined);
-    if (fees !== undefined) await this.#submit(newSlot(free), EMPTY_TRANSFER, fees);
+    if (fees !== undefined) await this.#submit(newSlot(free), await this.#emptyTransfer(blocked), fees);
   }
 
   #freeNonce({ latestNonce }: ChainView): number {
@@ -394,8 +415,8 @@ export class TxManager {
     }
     if (outcome.kind === "ok") {
       const gasLimit = (outcome.gas * (100n + this.#limits.gasMarginPercent)) / 100n;
-      if (gasLimit <= gasMax) return gasLimit;
-      const reason = `needs ${gasLimit.toString()} gas, more than ${gasMax.toString()}`;
+      if (outcome.gas <= gasMax) return gasLimit < gasMax ? gasLimit : gasMax;
+      const reason = `needs ${outcome.gas.toString()} gas, more than ${gasMax.toString()}`;
       await outbox.commit([dropped(record, reason, "unrecoverable")]);
       return "refused";
     }
@@ -444,6 +465,11 @@ export class TxManager {
     const outcome = await this.#broadcaster.send(slot);
     const record = carriedBy(this.#ports.outbox, slot);
     if (outcome !== "invalid" || record?.state !== "open") return;
+    // A fork may allow a transaction less gas than a block, and no method tells how much. The estimate always fits.
+    const gasLimit = await this.#estimate(record.intent);
+    if (gasLimit !== undefined && gasLimit < gasLimitOf(slot)) {
+      return this.#submit(slot, { record, gasLimit, purpose: "bump" }, lastAttempt(slot).fees);
+    }
     await this.#ports.outbox.commit([dropped(record, "L1 rejected the transaction as invalid", "unrecoverable")]);
   }
 

@@ -19,6 +19,14 @@ describe("the transaction manager against a real L1 node", () => {
 
   const kindOf = (name: string): string | undefined => world.manager.status(world.intent(name).id)?.kind;
 
+  /** Mines a block, and returns the gas limits of its transactions. */
+  async function gasLimits(): Promise<readonly bigint[] | undefined> {
+    await world.anvil.mine();
+    return (await world.anvil.provider.getBlock("latest", true))?.prefetchedTransactions.map(
+      ({ gasLimit }) => gasLimit,
+    );
+  }
+
   it("TX-2: assign, sign, persist, broadcast, mined, safe, final", async () => {
     await world.manager.offer(world.intent("a"));
     expect(kindOf("a")).toBe("planned");
@@ -337,6 +345,47 @@ describe("the transaction manager against a real L1 node", () => {
     await world.manager.tick();
     expect(world.manager.status(world.intent("a").id)).toMatchObject({ kind: "dropped" });
     expect(world.events).toEqual([]);
+  });
+
+  it("caps the margin, and not a call that fits its limit", async () => {
+    await world.restart({
+      chain: withOverrides(world.chain, { simulate: () => Promise.resolve({ kind: "ok", gas: 900_000n }) }),
+    });
+    await world.manager.offer(world.intent("a", { gasMax: 1_000_000n }));
+    await world.manager.tick();
+    expect(await gasLimits()).toEqual([1_000_000n]);
+  });
+
+  it("gives up the margin if L1 allows a transaction less gas than a block", async () => {
+    const chain = withOverrides(world.chain, {
+      simulate: () => Promise.resolve({ kind: "ok", gas: 15_000_000n }),
+      broadcast: (raw) =>
+        Transaction.from(raw).gasLimit > 2n ** 24n
+          ? Promise.resolve({ outcome: "invalid", messages: ["transaction gas limit too high"] })
+          : world.chain.broadcast(raw),
+    });
+    await world.restart({ chain });
+    await world.manager.offer(world.intent("a", { gasMax: 30_000_000n }));
+    await world.manager.tick();
+    expect(await gasLimits()).toEqual([15_000_000n]);
+    await world.manager.tick();
+    expect(kindOf("a")).toBe("mined");
+  });
+
+  it.each([
+    ["with L1's estimate", () => Promise.resolve({ kind: "ok", gas: 33_000n } as const), 33_000n],
+    ["with the gas of the call, if L1 gives no estimate", () => Promise.reject(new Error("down")), 100_000n],
+  ])("TX-8: cancels %s", async (_title, ofTransfer, expected) => {
+    const chain = withOverrides(world.chain, {
+      simulate: ({ data }) => (data === "0x" ? ofTransfer() : Promise.resolve({ kind: "ok", gas: 100_000n })),
+    });
+    await world.restart({ chain });
+    await world.manager.offer(world.intent("a", { gasMax: 100_000n }));
+    await world.manager.tick();
+    await world.manager.withdraw(world.intent("a").id, "no longer needed");
+    await world.manager.tick();
+    expect(world.events).toContain("signed cancel");
+    expect(await gasLimits()).toEqual([expected]);
   });
 
   it("keeps a call while the account is empty, and sends it once it is funded", async () => {
