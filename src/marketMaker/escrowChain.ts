@@ -44,8 +44,6 @@ const blockSchema = z.looseObject({ hash: z.string(), number: integer, baseFeePe
 const STATE_OF = expectPresent(SWAPS_ABI.getFunction("stateOf"), "a function of Swaps").selector;
 /** A chain is considered stalled after this long without a block. Ethereum has 12-second slots and misses some. */
 const SILENCE_MS_MAX = 60_000;
-/** Gas reserved for open swaps. An account that cannot pay for more than this stops quoting. */
-const GAS_RESERVE = 3_000_000n;
 /** Calls per JSON-RPC batch. `crema op-tags` rejects larger batches. */
 const BATCH_MAX = 100;
 
@@ -107,9 +105,9 @@ export class EscrowChain {
     return this.#ether;
   }
 
-  /** Whether the account has enough ether for new swaps. */
+  /** Whether the account has enough ether for new swaps. An account that can pay only for its reserve stops quoting. */
   get hasGas(): boolean {
-    return this.#ether > GAS_RESERVE * (this.#head.baseFee + 1n);
+    return this.#ether > this.sender.gasReserve * (this.#head.baseFee + 1n);
   }
 
   /** Returns the account's balance in the latest confirmed block. */

@@ -64,7 +64,10 @@ interface Slot {
 
 /** A pending transaction is sent again after this many blocks. */
 const PATIENCE_BLOCKS = 3;
-const TRANSFER_GAS = 21_000n;
+/** The reserve for open swaps covers this many of the costliest call so far. */
+const RESERVE_CALLS = 8n;
+/** A swap's calls cannot be estimated before there is one. The reserve is then as many empty transfers as a few swaps cost. */
+const RESERVE_TRANSFERS = 140n;
 const GWEI = 1_000_000_000n;
 /** Nodes require a fee increase of at least 10% to replace a transaction. */
 const BUMP_PERCENT = 115n;
@@ -80,6 +83,9 @@ export class Sender {
   #next: number | undefined;
   #tip = 0n;
   #tipAt = -Infinity;
+  /** The latest estimate for an empty transfer. */
+  #transferGas: bigint | undefined;
+  #callGasMax = 0n;
 
   constructor(ports: SenderPorts) {
     this.#ports = ports;
@@ -94,6 +100,11 @@ export class Sender {
     return this.#slots.size;
   }
 
+  /** The gas that the account must be able to pay for, to finish its open swaps. */
+  get gasReserve(): bigint {
+    return max(RESERVE_CALLS * this.#callGasMax, RESERVE_TRANSFERS * (this.#transferGas ?? 0n));
+  }
+
   /** Whether the transaction with this nonce can still be mined. */
   isUnused(nonce: number): boolean {
     return nonce >= this.#sight.nonce;
@@ -101,9 +112,25 @@ export class Sender {
 
   /** Simulates a call. Throws if it reverts. */
   async estimate(call: Call): Promise<EstimatedCall> {
-    const request = { ...call, from: this.#ports.wallet.address };
-    const gas = await callFor(this.#ports.rpc, integer, "eth_estimateGas", [request]);
-    return { ...call, gas: withGasMargin(gas) };
+    const gas = withGasMargin(await this.#estimate(call));
+    this.#callGasMax = max(this.#callGasMax, gas);
+    return { ...call, gas };
+  }
+
+  #estimate({ to, data }: Pick<Call, "data"> & { readonly to: string }): Promise<bigint> {
+    const { rpc, wallet } = this.#ports;
+    return callFor(rpc, integer, "eth_estimateGas", [{ to, data, from: wallet.address }]);
+  }
+
+  /** Keeps the last estimate if the node gives none. */
+  async #estimateTransfer(): Promise<void> {
+    const { wallet, logger } = this.#ports;
+    try {
+      this.#transferGas = await this.#estimate({ to: wallet.address, data: "0x" });
+    } catch (error) {
+      if (!isRpcError(error)) throw error;
+      logger.warn("failed to estimate the gas of an empty transfer", { error });
+    }
   }
 
   /** Reserves the next nonce. Returns undefined before the first call to `look`. */
@@ -138,7 +165,9 @@ export class Sender {
   async look(sight: AccountSight): Promise<void> {
     this.#sight = sight;
     const { rpc, wallet, logger } = this.#ports;
-    if (sight.blockNumber - this.#tipAt > 10) {
+    const isStale = sight.blockNumber - this.#tipAt > 10;
+    if (isStale || this.#transferGas === undefined) await this.#estimateTransfer();
+    if (isStale) {
       this.#tipAt = sight.blockNumber;
       // Some nodes lack this method, and the tip is only an estimate anyway.
       this.#tip = await callFor(rpc, integer, "eth_maxPriorityFeePerGas", []).catch(() => this.#tip);
@@ -188,7 +217,11 @@ export class Sender {
 
   async #submit(nonce: number, slot: Slot, fees: Fees): Promise<void> {
     const { wallet, chainId } = this.#ports;
-    const { to, data, gas } = slot.call ?? { to: wallet.address, data: "0x", gas: TRANSFER_GAS };
+    // No call needs less gas than an empty transfer.
+    const transfer = { to: wallet.address, data: "0x", gas: this.#transferGas ?? this.#callGasMax };
+    const { to, data, gas } = slot.call ?? transfer;
+    // There is no estimate yet. The slot stays due, so the next block tries again.
+    if (gas === 0n) return;
     const raw = await wallet.signTransaction({ type: 2, chainId, nonce, to, data, gasLimit: gas, ...fees });
     await this.#broadcast(nonce, { ...slot, fees }, raw);
   }

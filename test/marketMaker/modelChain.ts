@@ -119,6 +119,7 @@ export class ModelChain {
         return this.#call(first as { to: string; data: string }, state);
       case "eth_estimateGas": {
         const { from, data } = first as { from: string; data: string };
+        if (data === "0x") return quantity(21_000);
         const refusal = this.#execute(addressOf(from), data, true);
         if (refusal !== undefined) throw new RpcRefusedError(method, 3, `execution reverted: ${refusal}`, "0x");
         return quantity(100_000);
