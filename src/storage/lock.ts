@@ -45,11 +45,16 @@ async function acquire(path: string): Promise<Unlock> {
       return await hold(path);
     } catch (error) {
       const failure = typedError(path, error);
-      const mayBeDamage = ["missing", "exists", "other"].includes(failure.fault);
-      if (!mayBeDamage || attempt === ATTEMPTS_MAX) throw failure;
+      if (!mayBeDamage(failure) || attempt === ATTEMPTS_MAX) throw failure;
       await repair(path);
     }
   }
+}
+
+function mayBeDamage({ fault, message }: FileSystemError): boolean {
+  // A file that we may not read is as useless as a damaged one, but the locked file cannot be replaced.
+  if (fault === "denied") return !message.includes(`/${LOCKED_FILE}: `);
+  return fault !== "locked" && fault !== "no-space";
 }
 
 async function hold(path: string): Promise<Unlock> {

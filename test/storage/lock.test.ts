@@ -63,6 +63,16 @@ describe("a lock", () => {
     await unlock();
   });
 
+  it("replaces a file that it may not read, unless that is the locked file", async () => {
+    const tryLock = otherProcess("unprivileged");
+    for (const [name, answer] of Object.entries({ CURRENT: "held", LOCK: "denied" })) {
+      const lock = await usedLock();
+      for (const path of [root, join(lock, ".."), lock, join(lock, "LOCK")]) fs.chmodSync(path, 0o777);
+      fs.chmodSync(join(lock, name), 0);
+      expect(await tryLock(lock), name).toBe(answer);
+    }
+  });
+
   it("goes to exactly one of the processes that repair it at the same time", async () => {
     const others = [otherProcess(), otherProcess(), otherProcess()];
     for (const [name, damage] of Object.entries(DAMAGE)) {

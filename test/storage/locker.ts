@@ -6,6 +6,9 @@ import { FileSystemError } from "../../src/storage/fileSystem.ts";
 import { lockPath } from "../../src/storage/lock.ts";
 
 /** Tries to lock each path on its input, answers in one line, and keeps its locks. `plain` locks as version 0.1.0 does. */
+
+// Permissions do not stop root.
+if (process.argv[2] === "unprivileged" && process.getuid?.() === 0) process.setuid?.(65_534);
 const kept: unknown[] = [];
 for await (const path of createInterface({ input: process.stdin })) {
   try {
