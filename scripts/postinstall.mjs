@@ -27,12 +27,25 @@ function linkProjectNode() {
   return target;
 }
 
+/** Without this check, a Node that cannot run would look like a missing binding. */
+function exitUnlessRuns(node) {
+  const { status, stderr, error } = spawnSync(node, ["--version"], { encoding: "utf8" });
+  if (status === 0) return;
+  const reason = error?.message ?? stderr.trim();
+  console.error(`crema: the bundled Node (${node}) does not run on this machine: ${reason}`);
+  if (reason.includes("libatomic")) {
+    console.error("Install libatomic1 (Debian, Ubuntu) or libatomic (Fedora, RHEL), and run `npm ci` again.");
+  }
+  process.exit(1);
+}
+
 function bindingLoads(node) {
   return spawnSync(node, ["-e", "require('@nomicfoundation/edr')"], { cwd: root, stdio: "ignore" }).status === 0;
 }
 
 if (process.env.CREMA_REINSTALL === undefined) {
   const node = linkProjectNode() ?? process.execPath;
+  exitUnlessRuns(node);
   if (!bindingLoads(node)) {
     const npm = process.env.npm_execpath;
     const result = spawnSync(node, [npm, "install", "--no-save", "--ignore-scripts", "--no-audit", "--no-fund"], {

@@ -2,6 +2,7 @@
 #   ./etc/validator  node.yaml (with keyDir: /etc/crema/keys), cluster.yaml, addresses.json, keys/, password
 #   ./etc/relayer    relayer.yaml, addresses.json, relayer.key
 #   REDIS_PASSWORD=... podman-compose -f ops/container/compose.yaml up -d
+# After a reboot, podman-restart.service starts only the containers with `restart: always`.
 services:
   validator:
     image: crema
@@ -14,7 +15,7 @@ services:
         "--config",
         "/etc/crema/node.yaml",
       ]
-    restart: on-failure
+    restart: always
     stop_grace_period: 30s
     read_only: true
     tmpfs: ["/tmp"]
@@ -39,7 +40,7 @@ services:
   relayer:
     image: crema
     command: ["relayer/main.ts", "run", "--config", "/etc/crema/relayer.yaml"]
-    restart: on-failure
+    restart: always
     stop_grace_period: 30s
     read_only: true
     tmpfs: ["/tmp"]
@@ -73,7 +74,7 @@ services:
         "--maxmemory-policy",
         "noeviction",
       ]
-    restart: on-failure
+    restart: always
     read_only: true
     cap_drop: ["ALL"]
     security_opt: ["no-new-privileges:true"]

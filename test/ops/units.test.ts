@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from "node:child_process";
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -68,6 +68,11 @@ describe.each(units)("%s", (name) => {
       expect([setting, service?.get(setting)?.[0]]).toEqual([setting, value]);
   });
 
+  it("lets a server on 0.0.0.0 list the network interfaces", () => {
+    const families = sections(text).get("Service")?.get("RestrictAddressFamilies");
+    expect(families).toEqual(["AF_INET AF_INET6 AF_NETLINK AF_UNIX"]);
+  });
+
   it("passes systemd's verification, if systemd is installed", () => {
     const tool = spawnSync("systemd-analyze", ["--version"]);
     if (tool.error !== undefined) {
@@ -89,6 +94,8 @@ describe.each(units)("%s", (name) => {
 const service = z.object({
   image: z.string(),
   command: z.array(z.string()),
+  // Podman starts no other container after a reboot.
+  restart: z.literal("always"),
   read_only: z.literal(true),
   cap_drop: z.tuple([z.literal("ALL")]),
   security_opt: z.array(z.string()),
@@ -127,4 +134,16 @@ describe("containers", () => {
     );
     expect(text).not.toMatch(/requirepass", "(?!\$\{REDIS_PASSWORD:\?)/);
   });
+});
+
+it("the installation names the library that the bundled Node lacks", () => {
+  const folder = mkdtempSync(join(tmpdir(), "crema-install-"));
+  const bin = join(folder, "node_modules", `node-${process.platform}-${process.arch}`, "bin");
+  mkdirSync(bin, { recursive: true });
+  const loader = "echo 'error while loading shared libraries: libatomic.so.1' >&2; exit 127";
+  writeFileSync(join(bin, "node"), `#!/bin/sh\n${loader}\n`, { mode: 0o755 });
+  const script = join(ROOT, "scripts/postinstall.mjs");
+  const { status, stderr } = spawnSync(process.execPath, [script], { cwd: folder, encoding: "utf8" });
+  rmSync(folder, { recursive: true });
+  expect([status, stderr]).toEqual([1, expect.stringMatching(/libatomic\.so\.1\nInstall libatomic1/)]);
 });
