@@ -36,7 +36,8 @@ function createGauges(registers: Registry[]) {
     draining: gauge("draining", "1 if an operator has called drain"),
     balance: gauge("balance_ether", "Balance of the relayer's account"),
     cost: gauge("ether_per_day", "Cost of the relayer's transactions in the last day"),
-    nonceGap: gauge("nonce_gap", "Number of pending transactions"),
+    pending: gauge("pending_transactions", "Number of pending transactions"),
+    nonceGap: gauge("nonce_gap", "Another name for crema_relayer_pending_transactions"),
     open: gauge("transactions", "Transactions by state", ["state"]),
     l1Height: gauge("l1_height", "Height of the checkpoint on L1"),
     finalized: gauge("finalized_height", "Height of the newest final block"),
@@ -146,7 +147,8 @@ function measuring(gauges: ReturnType<typeof createGauges>, clock: Clock): Measu
       if (view.headNumber !== head) gauges.headSince.set(clock.wallMs() / 1000);
       head = view.headNumber;
       gauges.head.set(head);
-      gauges.nonceGap.set(slots.filter(({ status }) => status === "pending").length);
+      const pending = slots.filter(({ status }) => status === "pending").length;
+      for (const gauge of [gauges.pending, gauges.nonceGap]) gauge.set(pending);
       for (const state of ["pending", "mined", "safe", "finalized", "lost"] as const) {
         gauges.open.set({ state }, slots.filter(({ status }) => status === state).length);
       }
