@@ -1,15 +1,17 @@
-import { ClassicLevel } from "classic-level";
+import { FileSystemError, type Unlock } from "../../src/storage/fileSystem.ts";
+import { lockPath } from "../../src/storage/lock.ts";
 
-import { isLocked } from "../tx/levelStore.ts";
-import { FolderInUseError } from "./privateRedis.ts";
+/** Another process still uses the folder. */
+export class FolderInUseError extends Error {
+  override readonly name = "FolderInUseError";
+}
 
-/** Locks a folder until this process exits or calls the returned function. Node has no file locks, but LevelDB does. */
-export async function lockFolder(folder: string): Promise<() => Promise<void>> {
-  const lock = new ClassicLevel(`${folder}-lock`);
+/** Locks a folder. The lock lies next to it, so that the folder can be replaced while the lock is held. */
+export async function lockFolder(folder: string): Promise<Unlock> {
   try {
-    await lock.open();
+    return await lockPath(`${folder}-lock`);
   } catch (error) {
-    throw isLocked(error) ? new FolderInUseError(`another process is using ${folder}`) : error;
+    if (!(error instanceof FileSystemError) || error.fault !== "locked") throw error;
+    throw new FolderInUseError(`another process is using ${folder}: each relayer needs its own dataDir`);
   }
-  return () => lock.close();
 }

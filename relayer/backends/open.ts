@@ -1,8 +1,9 @@
-import { mkdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 
+import { codeOf } from "../../src/runtime/errors.ts";
 import type { Logger } from "../../src/runtime/logger.ts";
-import { BackendError, type QueueBackend } from "./backend.ts";
+import { BackendError, BackendUnavailableError, type BackendKind, type QueueBackend } from "./backend.ts";
+import { repairingJobs } from "./damagedJobs.ts";
 import { lockFolder } from "./folderLock.ts";
 import { pgliteBackend } from "./pglite.ts";
 import { findServer, startPrivateRedis } from "./privateRedis.ts";
@@ -25,45 +26,55 @@ export async function openBackend(choice: BackendChoice, logger: Logger): Promis
   const { kind, redisUrl } = choice;
   if (kind === "redis" || (kind === "auto" && redisUrl !== undefined)) {
     if (redisUrl === undefined) throw new BackendError("queue redis needs REDIS_URL");
-    return redisBackend("redis", redisUrl, logger);
+    return openRedis("redis", redisUrl, logger);
   }
   const server = kind === "pglite" ? undefined : findServer(choice.path);
-  if (server !== undefined) return openPrivate(server, choice, logger);
+  if (server !== undefined) {
+    const files = join(choice.dataDir, "queue-redis");
+    return whileLocked(files, () => openPrivate(server, files, logger));
+  }
   if (kind === "private-redis") throw new BackendError("no redis-server or valkey-server on PATH");
   const folder = databaseFolder(choice.dataDir);
   const message = "queue: no Redis found, using PGlite, for one relayer only (set REDIS_URL or install redis-server)";
   logger.info(message, { folder });
-  return openDatabase(folder, logger);
+  return whileLocked(folder, () => pgliteBackend(folder, logger));
 }
 
-/**
- * Only one process can use the database. A corrupt database is replaced, because its jobs can be recreated
- * from L1 and the outbox.
- */
-async function openDatabase(folder: string, logger: Logger): Promise<QueueBackend> {
-  await mkdir(folder, { recursive: true, mode: 0o700 });
+/** Opens a backend whose folder only one process may use. */
+async function whileLocked(folder: string, open: () => Promise<QueueBackend>): Promise<QueueBackend> {
   const unlock = await lockFolder(folder);
-  const backend = await pgliteBackend(folder).catch(async (error: unknown) => {
-    logger.warn("the queue's database cannot be opened: starting with an empty one", { folder, error });
-    await rm(folder, { recursive: true });
-    return pgliteBackend(folder);
-  });
-  return {
-    ...backend,
-    close: async () => {
-      await backend.close();
-      await unlock();
-    },
-  };
+  try {
+    const backend = await open();
+    return { ...backend, close: () => backend.close().finally(unlock) };
+  } catch (error) {
+    await unlock();
+    throw error;
+  }
 }
 
-async function openPrivate(server: string, choice: BackendChoice, logger: Logger): Promise<QueueBackend> {
-  const started = await startPrivateRedis(server, join(choice.dataDir, "queue-redis"));
+async function openRedis(kind: BackendKind, target: string, logger: Logger): Promise<QueueBackend> {
+  const backend = repairingJobs(await redisBackend(kind, target, logger), logger);
+  // While Redis is disconnected, a command fails without saying why.
+  let cause: string | undefined;
+  backend.redis?.on("error", (error) => (cause = error.message || codeOf(error)));
+  backend.redis?.on("ready", () => (cause = undefined));
+  const explain = (error: unknown): never => {
+    throw cause === undefined ? error : new BackendUnavailableError(`Redis is not responding: ${cause}`);
+  };
+  return { ...backend, ping: () => backend.ping().catch(explain) };
+}
+
+async function openPrivate(server: string, folder: string, logger: Logger): Promise<QueueBackend> {
+  const started = await startPrivateRedis(server, folder, logger);
   logger.info("queue: private Redis", { server, socket: started.socket });
   try {
-    const backend = await redisBackend("private-redis", started.socket, logger);
+    const backend = await openRedis("private-redis", started.socket, logger);
     return {
       ...backend,
+      ping: () => {
+        const failure = started.failure();
+        return failure === undefined ? backend.ping() : Promise.reject(new BackendUnavailableError(failure));
+      },
       close: async () => {
         await backend.close();
         await started.stop();

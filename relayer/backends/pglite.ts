@@ -1,10 +1,11 @@
 import { EventEmitter } from "node:events";
-import { mkdir } from "node:fs/promises";
 
-import { PGlite } from "@electric-sql/pglite";
-import { createPostgresBackend, Queue, runMigrations, Worker, type PgQueryResult } from "bullmq";
+import { createPostgresBackend, Queue, Worker, type PgQueryResult } from "bullmq";
 
+import { systemClock, type Clock } from "../../src/runtime/clock.ts";
+import { silentLogger } from "../../src/runtime/logger.ts";
 import type { QueueBackend } from "./backend.ts";
+import { QueueDatabase } from "./queueDatabase.ts";
 
 interface Statement {
   readonly text: string;
@@ -13,10 +14,10 @@ interface Statement {
 
 /** The part of `pg.Pool` and its clients that BullMQ needs, for the single session of a PGlite database. */
 class PgliteClient extends EventEmitter {
-  readonly #db: PGlite;
+  readonly #db: QueueDatabase;
   readonly #stopListening: () => void;
 
-  constructor(db: PGlite) {
+  constructor(db: QueueDatabase) {
     super();
     this.setMaxListeners(0);
     this.#db = db;
@@ -25,14 +26,8 @@ class PgliteClient extends EventEmitter {
     });
   }
 
-  /** A query without parameters may contain several statements. */
-  async query(text: string | Statement, params: readonly unknown[] = []): Promise<PgQueryResult> {
-    const statement = typeof text === "string" ? text : text.text;
-    const values = typeof text === "string" ? params : (text.values ?? []);
-    const result =
-      values.length > 0 ? await this.#db.query(statement, [...values]) : (await this.#db.exec(statement)).at(-1);
-    const rows = result?.rows ?? [];
-    return { rows, rowCount: result?.affectedRows || rows.length };
+  query(text: string | Statement, params: readonly unknown[] = []): Promise<PgQueryResult> {
+    return typeof text === "string" ? this.#db.query(text, params) : this.#db.query(text.text, text.values);
   }
 
   connect(): Promise<PgliteClient> {
@@ -51,12 +46,12 @@ class PgliteClient extends EventEmitter {
 }
 
 /** BullMQ's PostgreSQL backend on PGlite, within this process. */
-export async function pgliteBackend(folder: string): Promise<QueueBackend> {
-  await mkdir(folder, { recursive: true, mode: 0o700 });
-  const db = await PGlite.create(folder);
-  const pool = new PgliteClient(db);
-  await runMigrations(pool);
-  await db.exec("set search_path to bullmq, public");
+export async function pgliteBackend(
+  folder: string,
+  logger = silentLogger,
+  clock: Clock = systemClock,
+): Promise<QueueBackend> {
+  const db = await QueueDatabase.open(folder, clock, logger);
   const clients: PgliteClient[] = [];
   const client = (): PgliteClient => {
     const made = new PgliteClient(db);
@@ -70,10 +65,10 @@ export async function pgliteBackend(folder: string): Promise<QueueBackend> {
       new Worker(name, processor, { ...settings, connection: client() }, createPostgresBackend),
     redis: undefined,
     ping: async () => {
-      await db.query("select 1");
+      await db.query("select 1 from job limit 1");
     },
     close: async () => {
-      for (const made of [pool, ...clients]) made.release();
+      for (const made of clients) made.release();
       await db.close();
     },
   };

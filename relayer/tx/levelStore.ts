@@ -33,7 +33,7 @@ export async function openLevelStore(folder: string): Promise<LevelStore> {
 }
 
 /** Whether LevelDB could not open a folder because another process has it open. */
-export function isLocked(error: unknown): boolean {
+function isLocked(error: unknown): boolean {
   const cause = error instanceof Error ? error.cause : undefined;
   return cause instanceof Error && "code" in cause && cause.code === "LEVEL_LOCKED";
 }

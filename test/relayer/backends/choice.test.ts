@@ -7,7 +7,8 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
 import { BackendError } from "../../../relayer/backends/backend.ts";
 import { databaseFolder, openBackend } from "../../../relayer/backends/open.ts";
-import { findServer, FolderInUseError, startPrivateRedis } from "../../../relayer/backends/privateRedis.ts";
+import { FolderInUseError } from "../../../relayer/backends/folderLock.ts";
+import { findServer, startPrivateRedis } from "../../../relayer/backends/privateRedis.ts";
 import { silentLogger, type Logger } from "../../../src/runtime/logger.ts";
 import { provideDatabase, redisServerPath, temporaryFolder } from "../support/backends.ts";
 
