@@ -1,0 +1,107 @@
+import { renameSync, statSync } from "node:fs";
+import { dirname } from "node:path";
+
+import { sleep, type Clock } from "../src/runtime/clock.ts";
+import { messageOf } from "../src/runtime/errors.ts";
+import type { Logger } from "../src/runtime/logger.ts";
+import type { Unlock } from "../src/storage/fileSystem.ts";
+import { FolderInUseError, lockFolder } from "./backends/folderLock.ts";
+import { discard, isShortage } from "./discard.ts";
+import { KeyInUseError, openLevelStore, type LevelStore } from "./tx/levelStore.ts";
+import { decodeRecord, recordKey } from "./tx/records.ts";
+
+const LOCK_RETRY_MS = 250;
+
+export interface OutboxFolderOptions {
+  readonly folder: string;
+  /** How long to wait for a predecessor that is still exiting. */
+  readonly patienceMs: number;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** The outbox cannot be used at the moment, but is not known to be damaged. */
+export class OutboxUnavailableError extends Error {
+  override readonly name = "OutboxUnavailableError";
+}
+
+/**
+ * OUT-5: opens the outbox on disk, and replaces it with an empty one whenever it turns out to be damaged. Rejects with
+ * `KeyInUseError` if another process keeps it open.
+ */
+export async function openOutboxFolder(options: OutboxFolderOptions): Promise<LevelStore> {
+  const { folder, patienceMs, clock, logger } = options;
+  const deadline = clock.monotonicMs() + patienceMs;
+  for (let attempt = 0; ; attempt++) {
+    try {
+      return await openLocked(options);
+    } catch (error) {
+      if (!(error instanceof KeyInUseError) || clock.monotonicMs() >= deadline) throw error;
+      if (attempt === 0) logger.warn("another process has the outbox open: waiting for it to exit", { folder });
+    }
+    await sleep(clock, LOCK_RETRY_MS);
+  }
+}
+
+async function openLocked({ folder, logger }: OutboxFolderOptions): Promise<LevelStore> {
+  if (statSync(dirname(folder), { throwIfNoEntry: false })?.isFile() === true) discard(dirname(folder));
+  const unlock = await lockOutbox(folder);
+  let store: LevelStore | undefined;
+  const opened = async (): Promise<LevelStore> => (store ??= await openLevelStore(folder));
+  const release = async (): Promise<void> => {
+    const closing = store?.close();
+    store = undefined;
+    await closing;
+  };
+  const load: LevelStore["load"] = async () => {
+    try {
+      return checked(await (await opened()).load());
+    } catch (error) {
+      const reason = damageIn(folder, error);
+      const movedTo = `${folder}.damaged`;
+      logger.warn("the outbox is damaged: starting with an empty one", { folder, movedTo, error: reason });
+      await release().catch(() => undefined);
+      discard(movedTo);
+      renameSync(folder, movedTo);
+      return (await opened()).load();
+    }
+  };
+  const close = (): Promise<void> => release().finally(unlock);
+  try {
+    await load();
+  } catch (error) {
+    await close();
+    throw error;
+  }
+  // After a failed commit, the relayer loads the outbox again, which finds any damage.
+  return { load, close, commit: async (puts, deletes) => (await opened()).commit(puts, deletes) };
+}
+
+/** LevelDB's own lock is not enough, because it moves with a damaged folder. */
+function lockOutbox(folder: string): Promise<Unlock> {
+  return lockFolder(folder).catch((error: unknown) => {
+    if (!(error instanceof FolderInUseError)) throw error;
+    throw new KeyInUseError(`another process is using the key of outbox ${folder}`);
+  });
+}
+
+/** LevelDB does not verify its checksums on reads, so damage may show only as a record that makes no sense. */
+function checked(records: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
+  for (const [key, text] of records) {
+    if (recordKey(decodeRecord(text)) !== key) throw new Error("a record is stored under the wrong key");
+  }
+  return records;
+}
+
+/** Describes the damage that an error reveals. Throws if the error has another cause. */
+function damageIn(folder: string, error: unknown): string {
+  if (error instanceof KeyInUseError) throw error;
+  const reason = messageOf(error instanceof Error ? (error.cause ?? error) : error);
+  const failure = `the outbox in ${folder} cannot be opened: ${reason}`;
+  if (isShortage(reason)) throw new OutboxUnavailableError(failure);
+  // Without access to its lock, nobody can tell whether another user's relayer is working in the folder.
+  if (/LOCK: Permission denied|^EACCES/.test(reason)) {
+    throw new OutboxUnavailableError(`${failure}. Give the folder and its files to the relayer's user, or delete it`);
+  }
+  return reason;
+}
