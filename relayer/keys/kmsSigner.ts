@@ -5,7 +5,8 @@ import { computeAddress, recoverAddress, Signature } from "ethers";
 
 import { fromHex, toHex } from "../../src/codec/hex.ts";
 import { parseDerSignature } from "../../src/crypto/secp256k1.ts";
-import { KeyError, SignerUnavailableError, type Signer } from "../tx/signer.ts";
+import { KeyError, SignerUnavailableError } from "../tx/signer.ts";
+import type { CheckedSigner } from "./checkedSigner.ts";
 import { toTransaction } from "./localSigner.ts";
 
 export interface KmsOptions {
@@ -23,17 +24,26 @@ export interface KmsOptions {
   readonly attempts: number;
 }
 
-/** KMS errors that are worth retrying (AWS KMS API reference, common errors). */
-const TRANSIENT = new Set([
-  "DependencyTimeoutException",
-  "KeyUnavailableException",
-  "KMSInternalException",
-  "LimitExceededException",
-  "RequestLimitExceeded",
-  "ServiceUnavailable",
-  "Throttling",
-  "ThrottlingException",
+/** The errors with which KMS rejects a key, a permission or an identity (AWS KMS API reference). Any other may pass. */
+const LASTING = new Set([
+  "AccessDeniedException",
+  "DisabledException",
+  "IncompleteSignature",
+  "IncompleteSignatureException",
+  "InvalidArnException",
+  "InvalidClientTokenId",
+  "InvalidKeyUsageException",
+  "InvalidSignatureException",
+  "KMSInvalidStateException",
+  "NotAuthorized",
+  "NotFoundException",
+  "UnrecognizedClientException",
+  "UnsupportedOperationException",
+  "ValidationError",
+  "ValidationException",
 ]);
+/** KMS also reports an invalid signature if this machine's clock is wrong, as it may be just after a boot. */
+const WRONG_CLOCK = /Signature (expired|not yet current)/i;
 
 /**
  * Signs with a secp256k1 key (`ECC_SECG_P256K1`, `SIGN_VERIFY`) that never leaves AWS KMS. KMS returns a DER
@@ -41,27 +51,42 @@ const TRANSIENT = new Set([
  * default AWS provider chain. Rejects with `KeyError` if KMS denies the request or uses the wrong key, and with
  * `SignerUnavailableError` on any other failure.
  */
-export async function kmsSigner(options: KmsOptions): Promise<Signer> {
+export async function kmsSigner(options: KmsOptions): Promise<CheckedSigner> {
   const { keyId, region, endpoint, account, attempts, timeoutMs } = options;
-  const client = new KMSClient({
-    maxAttempts: attempts,
-    ...(region === undefined ? {} : { region }),
-    ...(endpoint === undefined ? {} : { endpoint }),
-  });
+  const connect = (): KMSClient =>
+    new KMSClient({
+      maxAttempts: attempts,
+      ...(region === undefined ? {} : { region }),
+      ...(endpoint === undefined ? {} : { endpoint }),
+    });
+  let client = connect();
+  const call = <T>(operation: string, ask: () => Promise<T>): Promise<T> =>
+    callKms(operation, ask).catch((error: unknown) => {
+      // A client keeps credentials from a file forever, even after they have expired and the file has new ones.
+      client = connect();
+      throw error;
+    });
   const bounded = (): { readonly abortSignal: AbortSignal } => ({ abortSignal: AbortSignal.timeout(timeoutMs) });
-  const address = await callKms("GetPublicKey", async () => {
-    const answer = await client.send(new GetPublicKeyCommand({ KeyId: keyId }), bounded());
-    return addressOf(answer.PublicKey);
-  });
+  const readAddress = (): Promise<string> =>
+    call("GetPublicKey", async () => {
+      const { PublicKey, KeyUsage } = await client.send(new GetPublicKeyCommand({ KeyId: keyId }), bounded());
+      if (KeyUsage === undefined || KeyUsage === "SIGN_VERIFY") return addressOf(PublicKey);
+      throw new KeyError(`the KMS key's usage is ${KeyUsage}: kmsKeyId must name a key for SIGN_VERIFY`);
+    });
+  const address = await readAddress();
   if (account !== undefined && account.toLowerCase() !== address.toLowerCase()) {
     throw new KeyError(`the KMS key belongs to account ${address}, not ${account}`);
   }
   return {
     address,
+    check: async () => {
+      const now = await readAddress();
+      if (now !== address) throw new KeyError(`the KMS key now belongs to account ${now}, not ${address}`);
+    },
     sign: async (unsigned) => {
       const transaction = toTransaction(unsigned);
       const digest = transaction.unsignedHash;
-      const der = await callKms("Sign", async () => {
+      const der = await call("Sign", async () => {
         const command = new SignCommand({
           KeyId: keyId,
           Message: fromHex(digest),
@@ -128,12 +153,11 @@ async function callKms<T>(operation: string, ask: () => Promise<T>): Promise<T> 
   }
 }
 
-/** Whether retrying is pointless, because KMS denied the request or the client has no credentials or region. */
+/**
+ * Whether retrying is pointless, because KMS denied the request or the client has no region. Missing credentials may
+ * pass: the SDK gives the instance's metadata service only a second to answer.
+ */
 function isPermanent(error: unknown): boolean {
-  if (error instanceof KMSServiceException) {
-    const status = error.$metadata.httpStatusCode ?? 500;
-    return status < 500 && status !== 429 && !TRANSIENT.has(error.name);
-  }
-  if (!(error instanceof Error)) return false;
-  return error.name === "CredentialsProviderError" || /region is missing/i.test(error.message);
+  if (error instanceof KMSServiceException) return LASTING.has(error.name) && !WRONG_CLOCK.test(error.message);
+  return error instanceof Error && /region is missing/i.test(error.message);
 }

@@ -34,6 +34,7 @@ describe("a key in AWS KMS", () => {
   beforeEach(async () => {
     vi.stubEnv("AWS_ACCESS_KEY_ID", CREDENTIALS.id);
     vi.stubEnv("AWS_SECRET_ACCESS_KEY", CREDENTIALS.secret);
+    vi.stubEnv("AWS_EC2_METADATA_DISABLED", "true");
     vi.stubEnv("AWS_CONFIG_FILE", "/dev/null");
     vi.stubEnv("AWS_SHARED_CREDENTIALS_FILE", "/dev/null");
     kms = await startKms(SECRET);
@@ -90,6 +91,9 @@ describe("a key in AWS KMS", () => {
 
   const PASSING: readonly (readonly [string, KmsFault])[] = [
     ["throttling", { kind: "error", status: 400, type: "ThrottlingException" }],
+    ["an expired token", { kind: "error", status: 400, type: "ExpiredTokenException" }],
+    ["a wrong clock", { kind: "error", status: 400, type: "InvalidSignatureException", message: "Signature expired: 1" }],
+    ["a proxy's refusal", { kind: "html", status: 403 }],
     ["an internal error", { kind: "error", status: 500, type: "KMSInternalException" }],
     ["a key that is not available now", { kind: "error", status: 500, type: "KeyUnavailableException" }],
     ["a proxy's error page", { kind: "html", status: 503 }],
@@ -115,13 +119,27 @@ describe("a key in AWS KMS", () => {
     expect(kms.asked.length).toBe(7);
   });
 
-  it("unknown or missing credentials are a KeyError", async () => {
+  it("wrong credentials are a KeyError, but missing ones may still arrive", async () => {
     vi.stubEnv("AWS_SECRET_ACCESS_KEY", "wrong");
     await expect(kmsSigner(options())).rejects.toThrow(/InvalidSignatureException/);
     vi.stubEnv("AWS_ACCESS_KEY_ID", "");
     vi.stubEnv("AWS_SECRET_ACCESS_KEY", "");
-    vi.stubEnv("AWS_EC2_METADATA_DISABLED", "true");
-    await expect(kmsSigner(options())).rejects.toThrow(KeyError);
+    await expect(kmsSigner(options())).rejects.toThrow(SignerUnavailableError);
+  });
+
+  it("reads the credentials again after they have expired", async () => {
+    const signer = await kmsSigner(options());
+    kms.faults.push({ kind: "error", status: 400, type: "ExpiredTokenException" });
+    await expect(signer.check?.(1n)).rejects.toThrow(/ExpiredToken/);
+    vi.stubEnv("AWS_SECRET_ACCESS_KEY", "another");
+    await expect(signer.sign(UNSIGNED)).rejects.toThrow(/InvalidSignatureException/);
+  });
+
+  it("rejects a key that is not for signing", async () => {
+    kms.faults.push({ kind: "usage", usage: "KEY_AGREEMENT" });
+    await expect(kmsSigner(options())).rejects.toEqual(
+      new KeyError("the KMS key's usage is KEY_AGREEMENT: kmsKeyId must name a key for SIGN_VERIFY"),
+    );
   });
 });
 

@@ -6,7 +6,8 @@ import { z } from "zod";
 
 /** A fault to inject into one request. */
 export type KmsFault =
-  | { readonly kind: "error"; readonly status: number; readonly type: string }
+  | { readonly kind: "error"; readonly status: number; readonly type: string; readonly message?: string }
+  | { readonly kind: "usage"; readonly usage: string }
   | { readonly kind: "html"; readonly status: number }
   | { readonly kind: "hang" }
   | { readonly kind: "hang-up" }
@@ -89,7 +90,7 @@ function answer(response: ServerResponse, { operation, body, secretKey, fault }:
   if (fault?.kind === "hang") return;
   if (fault?.kind === "hang-up") return void response.destroy();
   if (fault?.kind === "error") {
-    fail(response, fault.status, fault.type);
+    fail(response, fault.status, fault.type, fault.message);
     return;
   }
   if (fault?.kind === "html") {
@@ -101,7 +102,11 @@ function answer(response: ServerResponse, { operation, body, secretKey, fault }:
     publicKeyRequest.parse(parsed);
     const key = fault?.kind === "public-key" ? fault.bytes : spkiOf(secretKey);
     const PublicKey = key === undefined ? undefined : Buffer.from(key).toString("base64");
-    const kind = { KeySpec: "ECC_SECG_P256K1", KeyUsage: "SIGN_VERIFY", SigningAlgorithms: ["ECDSA_SHA_256"] };
+    const kind = {
+      KeySpec: "ECC_SECG_P256K1",
+      KeyUsage: fault?.kind === "usage" ? fault.usage : "SIGN_VERIFY",
+      SigningAlgorithms: ["ECDSA_SHA_256"],
+    };
     succeed(response, { KeyId: KEY_ID, PublicKey, ...kind });
     return;
   }
@@ -129,8 +134,8 @@ function succeed(response: ServerResponse, value: object): void {
   response.writeHead(200, { "content-type": "application/x-amz-json-1.1" }).end(JSON.stringify(value));
 }
 
-function fail(response: ServerResponse, status: number, type: string): void {
-  const body = JSON.stringify({ __type: type, message: `${type} for a test` });
+function fail(response: ServerResponse, status: number, type: string, message = `${type} for a test`): void {
+  const body = JSON.stringify({ __type: type, message });
   response.writeHead(status, { "content-type": "application/x-amz-json-1.1", "x-amzn-errortype": type }).end(body);
 }
 
