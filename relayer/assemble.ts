@@ -10,6 +10,8 @@ import type { Logger } from "../src/runtime/logger.ts";
 import { configForRemote, type RelayerConfig, type RemoteClientConfig } from "./config.ts";
 import { createDuties, createRemoteDuties } from "./duties/all.ts";
 import type { ClientSources, Policy, Preflight, ScheduledDuty } from "./duties/duty.ts";
+import type { CheckedSigner } from "./keys/checkedSigner.ts";
+import { signerForRemote } from "./keys/openSigner.ts";
 import { classifyRevert } from "./l1/contractErrors.ts";
 import { watchHeads, type HeadHints } from "./l1/headHints.ts";
 import { createPostedBlocks, type PostedBlocks } from "./l1/postedBlock.ts";
@@ -25,7 +27,8 @@ import type { Nodes } from "./nodes/nodes.ts";
 import { signedOnly } from "./nodes/signedOnly.ts";
 import type { Session } from "./session.ts";
 import type { Chain } from "./tx/chain.ts";
-import { openLevelStore, type LevelStore } from "./tx/levelStore.ts";
+import { openOutboxFolder } from "./outboxFolder.ts";
+import type { LevelStore } from "./tx/levelStore.ts";
 import { hasLastFailed } from "./tx/intentStatus.ts";
 import type { Signer } from "./tx/signer.ts";
 import type { RevertClass } from "./tx/txManager.ts";
@@ -44,7 +47,7 @@ export interface Ports {
   readonly posted: readonly PostedBlocks[];
   /** The freezes of the light clients on all chains except this one. */
   readonly freezes: readonly PostedFreeze[];
-  readonly signer: Signer;
+  readonly signer: CheckedSigner;
   /** Name of this chain's queue. */
   readonly queue: string;
   createDuties(sources: ClientSources): readonly ScheduledDuty[];
@@ -67,7 +70,7 @@ export const CALLED_CONTRACTS = [
 ] as const;
 
 /** Creates the ports of the L1 relayer. */
-export function createPorts(config: RelayerConfig, signer: Signer, clock: Clock, logger: Logger): Ports {
+export function createPorts(config: RelayerConfig, signer: CheckedSigner, clock: Clock, logger: Logger): Ports {
   const book = readAddressBook(config.addressBook);
   const chainId = BigInt(book.chainId);
   const l1Client = createL1Client({
@@ -79,7 +82,7 @@ export function createPorts(config: RelayerConfig, signer: Signer, clock: Clock,
   const nodes = createNodes({ urls: config.nodeUrls, timeoutMs: config.nodeTimeoutMs, logger });
   return {
     ...{ book, l1Client, signer, stake, reader: l1 },
-    ...onChain(l1Client, config, signer),
+    ...onChain(l1Client, config, signer, clock, logger),
     nodes: signedOnly(nodes, stake, domainOf(book), logger),
     posted: [createPostedBlocks(l1Client, book)],
     freezes: [],
@@ -92,14 +95,17 @@ export function createPorts(config: RelayerConfig, signer: Signer, clock: Clock,
 /** Creates the ports that the transaction manager needs for one chain. */
 function onChain(
   client: L1Client,
-  { dataDir }: RelayerConfig,
+  { dataDir, lockTtlMs }: RelayerConfig,
   { address }: Signer,
+  clock: Clock,
+  logger: Logger,
 ): Pick<Ports, "chain" | "openStore" | "classify" | "close"> {
   const interfaces = CALLED_CONTRACTS.map(contractInterface);
   const folder = join(dataDir, "outbox", `${client.chainId.toString()}-${address.toLowerCase()}`);
   return {
     chain: new TxChain(client),
-    openStore: () => openLevelStore(folder),
+    // By default, this outlasts the slowest shutdown of a predecessor.
+    openStore: () => openOutboxFolder({ folder, patienceMs: 2 * lockTtlMs, clock, logger }),
     classify: (revertData) => classifyRevert(interfaces, revertData),
     close: () => {
       client.close();
@@ -135,7 +141,8 @@ function createRemotePorts(
   clock: Clock,
   logger: Logger,
 ): RemotePart {
-  const { stake, signer, book: l1Book, l1Client } = onL1;
+  const { stake, book: l1Book, l1Client } = onL1;
+  const signer = signerForRemote(settings, onL1.signer, clock);
   const remoteBook = readRemoteBook(settings.addressBook);
   const chainId = BigInt(remoteBook.chainId);
   const client = createL1Client({
@@ -153,8 +160,9 @@ function createRemotePorts(
   };
   const ports: Ports = {
     ...onL1,
-    ...onChain(client, config, signer),
+    ...onChain(client, config, signer, clock, logger),
     ...{ book, l1Client: client, reader: remote, posted: [createPostedBlocks(client, book)] },
+    signer,
     queue: queueName(signer.address, chainId),
     createDuties: (sources) => createRemoteDuties(sources, view),
     watchHeads: (onHead) => watchHeads({ urls: [], clock, logger, onHead }),

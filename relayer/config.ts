@@ -8,7 +8,7 @@ import {
   type Sources,
   type Values,
 } from "../src/config/configTable.ts";
-import { flag, httpUrls, integer, oneOf, optional, port, text } from "../src/config/fieldParsers.ts";
+import { flag, httpUrl, httpUrls, integer, oneOf, optional, port, text } from "../src/config/fieldParsers.ts";
 import { parseSentinelUrl } from "./backends/redisUrl.ts";
 
 const GWEI = 1_000_000_000n;
@@ -57,6 +57,11 @@ const milliseconds = integer(10, 10_000_000);
 const REMOTE_TABLE = {
   addressBook: { description: "JSON file written by `npm run deploy -- remote`", parse: text() },
   urls: { description: "JSON-RPC URLs of that chain", parse: httpUrls(ENDPOINTS_MAX) },
+  web3signerUrl: {
+    description: "remote signer for that chain, with the same key; Web3Signer signs only for its own --chain-id",
+    parse: optional(httpUrl),
+    default: "",
+  },
   postEverySeconds: {
     description: "post a newer block once that chain's checkpoint is this old; handovers are posted immediately",
     parse: seconds,
@@ -295,6 +300,14 @@ export const TABLE = {
     parse: port,
     default: "9464",
   },
+  httpUrl: {
+    env: "CREMA_HTTP_URL",
+    description:
+      "the relayer's URL behind a proxy, which may have a path; used by the commands and the dashboard's links",
+    parse: optional(httpUrl),
+    default: "",
+    secret: true,
+  },
   adminTokenFile: {
     env: "CREMA_ADMIN_TOKEN_FILE",
     description: "file with the admin token; by default in dataDir",
@@ -365,6 +378,21 @@ const RELATIONS: readonly Relation<RelayerConfig>[] = [
 /** Throws a `ConfigError` that lists every problem. */
 export function readRelayerConfig(sources: Sources): RelayerConfig {
   return readConfig(TABLE, RELATIONS, sources);
+}
+
+/** Describes the settings that are allowed, but probably wrong. */
+export function warningsAbout({ web3signerUrl, remoteClients }: RelayerConfig): readonly string[] {
+  const shareSigner = "has no web3signerUrl, so it uses L1's signer, but Web3Signer signs only for its own --chain-id";
+  return remoteClients.flatMap((remote, index) =>
+    web3signerUrl !== null && remote.web3signerUrl === null
+      ? [`entry ${String(index + 1)} of remoteClients ${shareSigner}`]
+      : [],
+  );
+}
+
+/** The path under which a proxy serves the relayer, such as `/relayer`. Empty if there is none. */
+export function pathPrefixOf({ httpUrl: url }: RelayerConfig): string {
+  return url === null ? "" : new URL(url).pathname.replace(/\/+$/, "");
 }
 
 /** Derives the settings for another chain, where only the checkpoint's age triggers a post. */

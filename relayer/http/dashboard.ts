@@ -28,8 +28,12 @@ const HEADERS = {
   "x-frame-options": "DENY",
 } as const;
 
-/** BullMQ's dashboard for the relayer's queues, read-only. Every request needs the password. */
-export function addDashboard(app: FastifyInstance, { backend, queues: names, password }: DashboardOptions): void {
+/** BullMQ's dashboard for the relayer's queues, read-only. Every request needs the password. Its links start with `prefix`. */
+export function addDashboard(
+  app: FastifyInstance,
+  { backend, queues: names, password }: DashboardOptions,
+  prefix = "",
+): void {
   const queues = names.map((name) => {
     const queue = backend.queue(name, {});
     // The relayer already logs connection errors.
@@ -37,7 +41,7 @@ export function addDashboard(app: FastifyInstance, { backend, queues: names, pas
     assert(isQueue(queue), "every backend has BullMQ's own queues");
     return queue;
   });
-  const server = new FastifyAdapter().setBasePath(DASHBOARD_PATH);
+  const server = new FastifyAdapter().setBasePath(`${prefix}${DASHBOARD_PATH}`);
   createBullBoard({
     queues: queues.map((queue) => new BullMQAdapter(queue, { readOnlyMode: true, allowRetries: false })),
     serverAdapter: server,

@@ -1,24 +1,59 @@
-import { chmodSync, existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 
 import { toHex } from "../../src/codec/hex.ts";
 import { ConfigError } from "../../src/config/configTable.ts";
+import { codeOf, messageOf } from "../../src/runtime/errors.ts";
+import type { Logger } from "../../src/runtime/logger.ts";
 import type { Random } from "../../src/runtime/random.ts";
+import { readSecretFile, SecretFileError } from "../../src/runtime/secretFile.ts";
+import { writeFileDurably } from "../../src/storage/durableFile.ts";
 import type { RelayerConfig } from "../config.ts";
-import { readSecretFile } from "../keys/localSigner.ts";
+import { discard } from "../discard.ts";
 
 /** Shorter secrets can be guessed. */
 export const SECRET_LENGTH_MIN = 16;
+/** What zeros or random bytes look like as text. No HTTP header could carry it. */
+const NOT_TEXT = /[^\P{Cc}\t]|\uFFFD/u;
 
 /** Reads the admin token, generating one on the first start. */
-export function readAdminToken(config: RelayerConfig, random: Random): string {
+export function readAdminToken(config: RelayerConfig, random: Random, logger: Logger): string {
+  const fresh = toHex(random.bytes(24)).slice(2);
+  const { adminTokenFile: path } = config;
+  if (path === null) restoreAdminToken(config, fresh, logger);
+  else if (!existsSync(path)) createTokenFile(path, fresh);
+  return findAdminToken(config);
+}
+
+/** Writes `token` to dataDir if the file there is missing or damaged. A file that the operator has named is left alone. */
+export function restoreAdminToken(config: RelayerConfig, token: string, logger: Logger): void {
+  if (config.adminTokenFile !== null) return;
   const path = adminTokenPath(config);
-  if (!existsSync(path)) {
-    mkdirSync(config.dataDir, { recursive: true, mode: 0o700 });
-    writeFileSync(path, `${toHex(random.bytes(24)).slice(2)}\n`, { mode: 0o600 });
-    chmodSync(path, 0o600);
+  const damage = damageOf(path);
+  if (damage === undefined) return;
+  if (existsSync(path)) logger.warn("the admin token's file is damaged: replacing it", { path, error: damage });
+  mkdirSync(config.dataDir, { recursive: true, mode: 0o700 });
+  discard(path);
+  writeFileDurably(path, `${token}\n`, { mode: 0o600 });
+}
+
+function damageOf(path: string): string | undefined {
+  try {
+    return NOT_TEXT.test(readLongSecret(path, "the admin token")) ? "it is not text" : undefined;
+  } catch (error) {
+    // A token that others could read is no longer secret, so it is replaced as well.
+    if (error instanceof SecretFileError || error instanceof ConfigError) return messageOf(error);
+    throw error;
   }
-  return readLongSecret(path, "the admin token");
+}
+
+function createTokenFile(path: string, token: string): void {
+  try {
+    writeFileDurably(path, `${token}\n`, { mode: 0o600 });
+  } catch (error) {
+    if (!["ENOENT", "EACCES", "EPERM", "EROFS", "ENOTDIR"].includes(codeOf(error) ?? "")) throw error;
+    throw new ConfigError([`adminTokenFile does not exist and cannot be created: ${messageOf(error)}`]);
+  }
 }
 
 /** Reads the running relayer's admin token. It never generates one, because the relayer would not accept it. */
@@ -44,7 +79,7 @@ export function checkSecrets({ adminTokenFile, dashboard, dashboardPasswordFile 
 }
 
 function readLongSecret(path: string, what: string): string {
-  const secret = readSecretFile(path);
+  const secret = readSecretFile(path).trim();
   if (secret.length >= SECRET_LENGTH_MIN) return secret;
   throw new ConfigError([`${what} in ${path} has fewer than ${String(SECRET_LENGTH_MIN)} characters`]);
 }

@@ -1,7 +1,7 @@
 import fastifyRateLimit from "@fastify/rate-limit";
 import fastify, { type FastifyInstance } from "fastify";
 
-import { ConfigError } from "../../src/config/configTable.ts";
+import { listen } from "../../src/runtime/listen.ts";
 import type { Logger } from "../../src/runtime/logger.ts";
 import { limitParsing } from "../../src/runtime/httpParsing.ts";
 import { isAuthorized } from "./auth.ts";
@@ -19,6 +19,8 @@ export interface HttpOptions {
   readonly logger: Logger;
   readonly host: string;
   readonly port: number;
+  /** The path under which a proxy serves the relayer. */
+  readonly prefix?: string;
   /** Required by the `/admin` routes. */
   readonly adminToken: string;
   readonly dashboard?: DashboardOptions | undefined;
@@ -29,6 +31,8 @@ const BODY_BYTES_MAX = 1024;
 /** The limit per client address. It makes guessing a token infeasible. */
 export const REQUESTS_PER_MINUTE_MAX = 600;
 
+const ROUTE = /^\/(healthz|readyz|metrics|status|admin|dashboard)([/?]|$)/;
+
 export interface HttpServer {
   readonly url: string;
   close(): Promise<void>;
@@ -36,7 +40,9 @@ export interface HttpServer {
 
 /** `/healthz`, `/readyz`, `/metrics` and `/status` are public. Commands require the admin token. */
 export async function startHttp(options: HttpOptions): Promise<HttpServer> {
+  const { host, port, prefix = "" } = options;
   const app = fastify({
+    rewriteUrl: ({ url = "/" }) => withoutPrefix(url, prefix),
     bodyLimit: BODY_BYTES_MAX,
     logger: false,
     requestTimeout: 30_000,
@@ -49,19 +55,16 @@ export async function startHttp(options: HttpOptions): Promise<HttpServer> {
   if (options.dashboard !== undefined) {
     // The dashboard is large, so it is only loaded if needed.
     const { addDashboard } = await import("./dashboard.ts");
-    addDashboard(app, options.dashboard);
+    addDashboard(app, options.dashboard, prefix);
   }
-  return { url: await listen(app, options), close: () => app.close() };
+  const url = await listen(app, { what: "the relayer", host, port, settings: "httpHost, httpPort" });
+  return { url, close: () => app.close() };
 }
 
-async function listen(app: FastifyInstance, { host, port }: HttpOptions): Promise<string> {
-  try {
-    return await app.listen({ host, port });
-  } catch (error) {
-    const code = error instanceof Error && "code" in error ? String(error.code) : "";
-    if (!/^(EADDRINUSE|EADDRNOTAVAIL|EACCES|ENOTFOUND)$/.test(code)) throw error;
-    throw new ConfigError([`httpHost, httpPort: cannot listen at ${host}:${String(port)}: ${code}`]);
-  }
+/** Some proxies remove the prefix and others do not, so every route answers both with it and without. */
+function withoutPrefix(url: string, prefix: string): string {
+  const rest = url.slice(prefix.length);
+  return url.startsWith(prefix) && ROUTE.test(rest) ? rest : url;
 }
 
 function addReads(app: FastifyInstance, { relayer, metrics }: HttpOptions): void {

@@ -1,7 +1,6 @@
-import { readFileSync, statSync } from "node:fs";
-
 import { Transaction, Wallet, type BaseWallet } from "ethers";
 
+import { readSecretFile } from "../../src/runtime/secretFile.ts";
 import { KeyError, type Signer, type UnsignedTransaction } from "../tx/signer.ts";
 
 /** Signs with a key held in this process's memory. */
@@ -25,23 +24,10 @@ export function signerFromKey(text: string, origin: string): Signer {
   }
 }
 
-/** Reads a secret from a file. Throws if anyone but the owner has access to the file. */
-export function readSecretFile(path: string): string {
-  try {
-    if (process.platform !== "win32" && (statSync(path).mode & 0o077) !== 0) {
-      throw new KeyError(`${path} can be read by others: chmod 600 ${path}`);
-    }
-    return readFileSync(path, "utf8").trim();
-  } catch (error) {
-    if (error instanceof KeyError) throw error;
-    throw new KeyError(`${path} cannot be read: ${error instanceof Error ? error.message : String(error)}`);
-  }
-}
-
 /** An encrypted JSON keystore (Web3 Secret Storage), as geth and ethers write it. */
 export async function signerFromKeystore(path: string, passwordFile: string): Promise<Signer> {
-  const password = readSecretFile(passwordFile);
-  const json = readSecretFile(path);
+  const password = readSecretFile(passwordFile).trim();
+  const json = readSecretFile(path).trim();
   try {
     return localSigner(await Wallet.fromEncryptedJson(json, password));
   } catch (error) {

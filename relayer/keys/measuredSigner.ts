@@ -1,10 +1,11 @@
 import type { Metrics } from "../metrics/metrics.ts";
-import { SignerUnavailableError, type Signer } from "../tx/signer.ts";
+import { SignerUnavailableError } from "../tx/signer.ts";
+import type { CheckedSigner } from "./checkedSigner.ts";
 
 /** Wraps a signer to count its failures. */
-export function measuredSigner(signer: Signer, metrics: Pick<Metrics, "signerFailed">): Signer {
+export function measuredSigner(signer: CheckedSigner, metrics: Pick<Metrics, "signerFailed">): CheckedSigner {
   return {
-    address: signer.address,
+    ...signer,
     sign: async (unsigned) => {
       try {
         return await signer.sign(unsigned);

@@ -1,27 +1,28 @@
 import { expectPresent } from "../../src/runtime/assert.ts";
 import type { Clock } from "../../src/runtime/clock.ts";
-import type { RelayerConfig } from "../config.ts";
-import type { Signer } from "../tx/signer.ts";
-import { readSecretFile, signerFromKey, signerFromKeystore } from "./localSigner.ts";
+import { readSecretFile } from "../../src/runtime/secretFile.ts";
+import type { RelayerConfig, RemoteClientConfig } from "../config.ts";
+import type { CheckedSigner } from "./checkedSigner.ts";
+import { signerFromKey, signerFromKeystore } from "./localSigner.ts";
 import { web3Signer } from "./web3Signer.ts";
 
 /** The timeout for a remote signer. It is shorter than the time after which a transaction is replaced. */
 const SIGN_TIMEOUT_MS = 10_000;
 const SIGN_ATTEMPTS = 3;
+const BOUNDS = { timeoutMs: SIGN_TIMEOUT_MS, attempts: SIGN_ATTEMPTS };
 
 /** Opens the configured signer. */
-export async function openSigner(config: RelayerConfig, clock: Clock): Promise<Signer> {
+export async function openSigner(config: RelayerConfig, clock: Clock): Promise<CheckedSigner> {
   if (config.key !== null) return signerFromKey(config.key, "key (CREMA_RELAYER_KEY)");
   if (config.keyFile !== null) return signerFromKey(readSecretFile(config.keyFile), config.keyFile);
   if (config.keystore !== null) {
     return signerFromKeystore(config.keystore, expectPresent(config.keystorePasswordFile, "keystorePasswordFile"));
   }
-  const bounds = { timeoutMs: SIGN_TIMEOUT_MS, attempts: SIGN_ATTEMPTS };
   if (config.kmsKeyId !== null) {
     // The AWS SDK is large, so it is loaded only when needed.
     const { kmsSigner } = await import("./kmsSigner.ts");
     return kmsSigner({
-      ...bounds,
+      ...BOUNDS,
       keyId: config.kmsKeyId,
       region: config.kmsRegion ?? undefined,
       endpoint: config.kmsEndpoint?.[0],
@@ -30,5 +31,11 @@ export async function openSigner(config: RelayerConfig, clock: Clock): Promise<S
   }
   const [url] = expectPresent(config.web3signerUrl, "web3signerUrl");
   const account = expectPresent(config.signerAddress, "signerAddress");
-  return web3Signer({ ...bounds, url: expectPresent(url, "web3signerUrl"), account, clock });
+  return web3Signer({ ...BOUNDS, url: expectPresent(url, "web3signerUrl"), account, clock });
+}
+
+/** Returns the signer for another chain, which is L1's unless the entry names its own. The account is the same. */
+export function signerForRemote(remote: RemoteClientConfig, onL1: CheckedSigner, clock: Clock): CheckedSigner {
+  const { web3signerUrl: url } = remote;
+  return url === null ? onL1 : web3Signer({ ...BOUNDS, url, account: onL1.address, clock });
 }

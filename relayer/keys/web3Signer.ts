@@ -3,8 +3,10 @@ import { z } from "zod";
 
 import { readBoundedText } from "../../src/runtime/boundedBody.ts";
 import { sleep, type Clock } from "../../src/runtime/clock.ts";
+import { codeOf } from "../../src/runtime/errors.ts";
 import { requestTo, withoutSecrets } from "../../src/runtime/httpAddress.ts";
-import { KeyError, SignerUnavailableError, type Signer, type UnsignedTransaction } from "../tx/signer.ts";
+import { KeyError, SignerUnavailableError, type UnsignedTransaction } from "../tx/signer.ts";
+import type { CheckedSigner } from "./checkedSigner.ts";
 import { toTransaction } from "./localSigner.ts";
 
 export interface Web3SignerOptions {
@@ -25,30 +27,62 @@ const answerSchema = z.union([
   z.object({ result: z.string().regex(/^0x([0-9a-fA-F]{2})+$/) }),
   z.object({ error: z.object({ message: z.string() }) }),
 ]);
+const accountsSchema = z.object({ result: z.array(z.string()) });
+const chainIdSchema = z.object({ result: z.string().regex(/^0x[0-9a-fA-F]{1,16}$/) });
 
 /**
- * KEY-2: a remote signer that speaks Ethereum JSON-RPC `eth_signTransaction` (Web3Signer, clef, Consensys EthSigner).
+ * KEY-2: a remote signer that speaks Ethereum JSON-RPC `eth_signTransaction`, such as Web3Signer.
  * The response must be the requested transaction, signed by the expected account, so the signer cannot substitute
  * another. Rejects with `KeyError` if the signer refuses or signs something else, and with `SignerUnavailableError` if
  * it does not respond.
  */
-export function web3Signer(options: Web3SignerOptions): Signer {
+export function web3Signer(options: Web3SignerOptions): CheckedSigner {
   const address = getAddress(options.account);
   const { origin } = new URL(options.url);
   return {
     address,
+    check: (chainId) => check(options, chainId),
     sign: async (unsigned) => {
       const params = [toRpc(address, unsigned)];
       const raw = await askWithRetries(options, { jsonrpc: "2.0", id: 1, method: "eth_signTransaction", params });
       const signed = parseSigned(raw);
       const asked = toTransaction(unsigned);
       if (signed === undefined) throw new KeyError(`the signer at ${origin} did not return a signed transaction`);
+      if (signed.chainId !== asked.chainId) throw wrongChain(origin, signed.chainId, asked.chainId);
       if (signed.unsignedHash !== asked.unsignedHash || signed.from !== address) {
         throw new KeyError(`the signer at ${origin} signed a different transaction from the one requested`);
       }
       return raw;
     },
   };
+}
+
+function wrongChain(origin: string, actual: bigint, wanted: bigint): KeyError {
+  return new KeyError(
+    `the signer at ${origin} signs for chain ${String(actual)}, not ${String(wanted)}: run a Web3Signer with ` +
+      `--chain-id ${String(wanted)} and set that chain's web3signerUrl (each entry of remoteClients has its own)`,
+  );
+}
+
+/**
+ * A signer only has to support `eth_signTransaction`, so it may refuse these questions. The check fails if it is
+ * unreachable, or if an answer shows that it cannot sign.
+ */
+async function check({ url, account, timeoutMs }: Web3SignerOptions, chainId: bigint): Promise<void> {
+  const { origin } = new URL(url);
+  const call = (method: string): Promise<unknown> =>
+    post(url, { jsonrpc: "2.0", id: 1, method, params: [] }, timeoutMs);
+  const accounts = accountsSchema.safeParse(
+    await call("eth_accounts").catch((error: unknown) => {
+      if (!(error instanceof KeyError) || /HTTP 40[14]$/.test(error.message)) throw error;
+    }),
+  );
+  if (accounts.success && !accounts.data.result.some((each) => each.toLowerCase() === account.toLowerCase())) {
+    throw new KeyError(`the signer at ${origin} has no key for ${account}`);
+  }
+  const chain = chainIdSchema.safeParse(await call("eth_chainId").catch(() => undefined));
+  const actual = chain.success ? BigInt(chain.data.result) : chainId;
+  if (actual !== chainId) throw wrongChain(origin, actual, chainId);
 }
 
 function parseSigned(raw: string): Transaction | undefined {
@@ -101,8 +135,8 @@ async function post(url: string, body: object, timeoutMs: number): Promise<unkno
     throw new SignerUnavailableError(`the signer at ${origin} returned HTTP ${String(response.status)}`);
   } catch (error) {
     if (error instanceof KeyError || error instanceof SignerUnavailableError) throw error;
-    // The cause may contain the full URL with credentials, so report only its name.
-    const kind = error instanceof Error ? error.name : "unknown";
+    // The cause may contain the full URL with credentials, so report only its code or name.
+    const kind = error instanceof Error ? (codeOf(error.cause) ?? error.name) : "unknown";
     throw new SignerUnavailableError(`the signer at ${origin} is not responding (${kind})`);
   }
 }

@@ -67,6 +67,18 @@ describe("a configuration error exits with a code that prevents a restart", () =
     ["a port in use", "run --http-port taken", "EADDRINUSE", {}],
     // `config check` must reject anything that would stop `run`.
     ["no contracts", "config check", "none.json cannot be read", { CREMA_ADDRESS_BOOK: "none.json" }],
+    [
+      "a missing key file",
+      "config check",
+      "none.key cannot be read",
+      { CREMA_RELAYER_KEY: "", CREMA_RELAYER_KEY_FILE: "none.key" },
+    ],
+    [
+      "no contracts on another chain",
+      "config check",
+      "base.json cannot be read",
+      { CREMA_REMOTE_CLIENTS: '[{"addressBook":"base.json","urls":"http://127.0.0.1:1"}]' },
+    ],
     ["an invalid key", "config check", "does not contain a 0x-prefixed", { CREMA_RELAYER_KEY: "0x12" }],
     ["a token that can be guessed", "config check", "fewer than 16", { CREMA_ADMIN_TOKEN_FILE: "short" }],
   ])("relayer: %s", async (_what, line, message, env) => {
@@ -92,6 +104,22 @@ describe("a configuration error exits with a code that prevents a restart", () =
     const env = { ...settings, CREMA_QUEUE: "redis", REDIS_URL: "redis://127.0.0.1:1" };
     const { code, error } = await run("relayer/main.ts", ["run"], env);
     expect([code, error]).toEqual([1, expect.stringMatching(/^Redis is not responding: .*\n$/)]);
+  });
+
+  it("relayer: missing AWS credentials may still arrive, so they are not a configuration error", async () => {
+    const kms = {
+      CREMA_KMS_KEY_ID: "alias/x",
+      CREMA_KMS_REGION: "eu-central-1",
+      CREMA_KMS_ENDPOINT: "http://127.0.0.1:1",
+    };
+    const aws = { AWS_EC2_METADATA_DISABLED: "true", HOME: folder.path };
+    const { code, error } = await run("relayer/main.ts", ["run"], {
+      ...settings,
+      ...kms,
+      ...aws,
+      CREMA_RELAYER_KEY: "",
+    });
+    expect([code, error]).toEqual([1, expect.stringMatching(/^KMS GetPublicKey: CredentialsProviderError: .*\n$/)]);
   });
 
   it("relayer: unquoted hexadecimal in a YAML file is read verbatim", async () => {

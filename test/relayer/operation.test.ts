@@ -17,7 +17,10 @@ describe("operation of a running relayer", () => {
   beforeAll(async () => {
     world = await createWorld();
     world.chain.grow(3);
-    relayer = world.start({ env: { CREMA_QUEUE: "auto" }, npm: true });
+    relayer = world.start({
+      env: { CREMA_QUEUE: "auto", CREMA_DASHBOARD: "true", CREMA_HTTP_URL: "https://ops.example/crema/" },
+      npm: true,
+    });
     http = String((await relayer.ready())["http"]);
     await until("height 3 on L1", async () => (await world.l1Height()) === 3n);
   });
@@ -27,7 +30,7 @@ describe("operation of a running relayer", () => {
   });
 
   /** One command with the settings of the running relayer. */
-  async function command(args: readonly string[]): Promise<{ readonly out: string }> {
+  async function command(args: readonly string[], url = ""): Promise<{ readonly out: string }> {
     const env = {
       PATH: process.env["PATH"] ?? "",
       CREMA_L1_URLS: world.anvil.url,
@@ -35,6 +38,7 @@ describe("operation of a running relayer", () => {
       CREMA_ADDRESS_BOOK: join(world.dataDir, "addresses.json"),
       CREMA_DATA_DIR: world.dataDir,
       CREMA_RELAYER_KEY: RELAYER_KEY,
+      CREMA_HTTP_URL: url,
       CREMA_HTTP_PORT: new URL(http).port,
     };
     const child = spawn(process.execPath, [MAIN, ...args], { env, stdio: ["ignore", "pipe", "inherit"] });
@@ -50,6 +54,8 @@ describe("operation of a running relayer", () => {
     const metrics = async (): Promise<string> => (await fetch(`${http}/metrics`)).text();
     await until("the metrics show height 3", async () => (await metrics()).includes("crema_relayer_l1_height 3"));
     expect(await metrics()).toContain('crema_relayer_signed_total{purpose="send"} 1');
+    expect(await metrics()).toMatch(/^crema_relayer_pending_transactions (\d)$[^]*^crema_relayer_nonce_gap \1$/m);
+    expect(await relayer.line("ready")).toMatchObject({ http });
   });
 
   it("retry and drain need the token, and no secret is in the log", async () => {
@@ -66,6 +72,8 @@ describe("operation of a running relayer", () => {
     const status = await command(["status"]);
     expect(JSON.parse(status.out)).toMatchObject({
       address: world.relayerAddress,
+      ready: true,
+      problems: [],
       role: "active",
       l1: { height: "3" },
     });
@@ -76,6 +84,18 @@ describe("operation of a running relayer", () => {
     expect(JSON.parse((await command(["drain", "--off"])).out)).toEqual({ draining: false });
     await until("height 5 on L1", async () => (await world.l1Height()) === 5n);
     expect(JSON.parse((await command(["retry"])).out)).toEqual({ retried: 0 });
+  });
+
+  it("behind a proxy with a path prefix, commands and the dashboard's links keep the prefix", async () => {
+    expect(JSON.parse((await command(["retry"], `${http}/crema`)).out)).toEqual({ retried: 0 });
+    expect(JSON.parse((await command(["retry"], `${http}/other`)).out)).toMatchObject({ statusCode: 404 });
+    const headers = { authorization: `Bearer ${readFileSync(join(world.dataDir, "admin.token"), "utf8").trim()}` };
+    for (const path of ["/dashboard/", "/crema/dashboard/"]) {
+      expect(await (await fetch(`${http}${path}`, { headers })).text()).toContain('<base href="/crema/dashboard/"');
+    }
+    expect((await fetch(`${http}/crema/dashboard/api/queues`, { headers })).status).toBe(200);
+    expect((await fetch(`${http}/crema/dashboard/api/queues`)).status).toBe(401);
+    expect((await fetch(`${http}/crema/admin/retry`, { method: "POST" })).status).toBe(401);
   });
 
   it("a dry run says what would be sent, and sends nothing", async () => {

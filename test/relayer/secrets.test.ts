@@ -69,6 +69,7 @@ describe("OPS-5: no secret is printed, however a command exits", () => {
       CREMA_LOG_LEVEL: "debug",
       CREMA_RELAYER_KEY: `0x${SECRETS.key}`,
       CREMA_POLL_MS: "50",
+      AWS_EC2_METADATA_DISABLED: "true",
       AWS_ACCESS_KEY_ID: "AKIDEXAMPLE",
       AWS_SECRET_ACCESS_KEY: SECRETS.aws,
       ...over,
@@ -136,8 +137,9 @@ describe("OPS-5: no secret is printed, however a command exits", () => {
       CREMA_WEB3SIGNER_URL: `http://127.0.0.1:1/${SECRETS.signer}`,
       CREMA_SIGNER_ADDRESS: `0x${"55".repeat(20)}`,
     };
-    const output = await run(["run"], over, '"msg":"ready"');
-    expect(output).toContain('"msg":"ready"');
+    const output = await run(["run"], over, '"msg":"not ready"');
+    expect(output).toMatch(/"problems":.*no L1 endpoint answered.*"msg":"not ready"/);
+    expect(output).not.toContain('"msg":"ready"');
     for (const secret of Object.values(SECRETS)) expect(output).not.toContain(secret);
   });
 });

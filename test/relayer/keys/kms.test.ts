@@ -92,7 +92,10 @@ describe("a key in AWS KMS", () => {
   const PASSING: readonly (readonly [string, KmsFault])[] = [
     ["throttling", { kind: "error", status: 400, type: "ThrottlingException" }],
     ["an expired token", { kind: "error", status: 400, type: "ExpiredTokenException" }],
-    ["a wrong clock", { kind: "error", status: 400, type: "InvalidSignatureException", message: "Signature expired: 1" }],
+    [
+      "a wrong clock",
+      { kind: "error", status: 400, type: "InvalidSignatureException", message: "Signature expired: 1" },
+    ],
     ["a proxy's refusal", { kind: "html", status: 403 }],
     ["an internal error", { kind: "error", status: 500, type: "KMSInternalException" }],
     ["a key that is not available now", { kind: "error", status: 500, type: "KeyUnavailableException" }],

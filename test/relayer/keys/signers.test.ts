@@ -7,9 +7,11 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { z } from "zod";
 
 import { KeyError, SignerUnavailableError } from "../../../relayer/tx/signer.ts";
-import { readSecretFile, signerFromKey, signerFromKeystore } from "../../../relayer/keys/localSigner.ts";
+import { signerFromKey, signerFromKeystore } from "../../../relayer/keys/localSigner.ts";
 import { ANSWER_BYTES_MAX, web3Signer } from "../../../relayer/keys/web3Signer.ts";
-import type { Signer } from "../../../relayer/tx/signer.ts";
+import { readRelayerConfig, warningsAbout } from "../../../relayer/config.ts";
+import type { CheckedSigner } from "../../../relayer/keys/checkedSigner.ts";
+import { openSigner, signerForRemote } from "../../../relayer/keys/openSigner.ts";
 import { systemClock } from "../../../src/runtime/clock.ts";
 import { temporaryFolder } from "../support/backends.ts";
 import { UNSIGNED } from "../support/unsigned.ts";
@@ -41,11 +43,6 @@ describe("keys", () => {
     expect(() => signerFromKey("0x1234secret", "CREMA_RELAYER_KEY")).toThrow(
       /^CREMA_RELAYER_KEY does not contain a 0x-prefixed 32-byte private key$/,
     );
-  });
-
-  it("a file that others can read is refused", () => {
-    expect(() => readSecretFile(secret("key", WALLET.privateKey, 0o644))).toThrow(/can be read by others/);
-    expect(readSecretFile(secret("key", WALLET.privateKey))).toBe(WALLET.privateKey);
   });
 
   it("an encrypted keystore opens with its password only", async () => {
@@ -96,8 +93,11 @@ interface RemoteSigner {
   close(): void;
 }
 
-/** Serves `eth_signTransaction` like Web3Signer. `tamper` modifies the transaction, as a dishonest signer would. */
-async function startSigner(tamper: (transaction: Transaction) => void = () => undefined): Promise<RemoteSigner> {
+/** Serves `eth_signTransaction` like Web3Signer, for its own chain only. `tamper` modifies the transaction, as a dishonest signer would. */
+async function startSigner(
+  tamper: (transaction: Transaction) => void = () => undefined,
+  chainId = UNSIGNED.chainId,
+): Promise<RemoteSigner> {
   const asked: string[] = [];
   const faults: Fault[] = [];
   const server = createServer((incoming, response) => {
@@ -106,13 +106,18 @@ async function startSigner(tamper: (transaction: Transaction) => void = () => un
     incoming.on("end", () => {
       const { method, params } = request.parse(JSON.parse(Buffer.concat(chunks).toString("utf8")));
       asked.push(method);
+      if (method !== "eth_signTransaction") {
+        const result = method === "eth_accounts" ? [WALLET.address.toLowerCase()] : `0x${chainId.toString(16)}`;
+        (faults.shift() ?? answer(JSON.stringify({ result })))(response, "");
+        return;
+      }
       const { gas, ...fields } = { ...params[0] };
       delete fields["from"];
       const transaction = Transaction.from({
         ...fields,
         gasLimit: gas ?? "0x0",
         nonce: Number(fields["nonce"]),
-        chainId: BigInt(fields["chainId"] ?? 0),
+        chainId,
         to: fields["to"] ?? null,
         type: 2,
       });
@@ -138,7 +143,7 @@ describe("KEY-2: a remote signer over eth_signTransaction", () => {
   afterEach(() => {
     server.close();
   });
-  const signer = (over: { readonly account?: string; readonly attempts?: number } = {}): Signer => {
+  const signer = (over: { readonly account?: string; readonly attempts?: number } = {}): CheckedSigner => {
     return web3Signer({
       url: server.url,
       account: WALLET.address,
@@ -154,6 +159,43 @@ describe("KEY-2: a remote signer over eth_signTransaction", () => {
     const signed = Transaction.from(await signer().sign(UNSIGNED));
     expect([signed.from, signed.nonce, signed.data]).toEqual([WALLET.address, 3, "0x1234"]);
     expect(server.asked).toEqual(["eth_signTransaction"]);
+  });
+
+  it("another chain gets a signer of its own, and the lack of one is a warning and a clear error", async () => {
+    server = await startSigner();
+    const own = await startSigner(undefined, 8453n);
+    const entry = { addressBook: "base.json", urls: "http://127.0.0.1:1" };
+    const env = {
+      CREMA_L1_URLS: entry.urls,
+      CREMA_NODE_URLS: entry.urls,
+      CREMA_ADDRESS_BOOK: "book.json",
+      CREMA_WEB3SIGNER_URL: server.url,
+      CREMA_SIGNER_ADDRESS: WALLET.address,
+      CREMA_REMOTE_CLIENTS: JSON.stringify([{ ...entry, web3signerUrl: own.url }, entry]),
+    };
+    const config = readRelayerConfig({ flags: {}, env });
+    expect(warningsAbout(config)).toEqual([expect.stringMatching(/^entry 2 of remoteClients has no web3signerUrl/)]);
+    const onL1 = await openSigner(config, systemClock);
+    const [first, second] = config.remoteClients.map((remote) => signerForRemote(remote, onL1, systemClock));
+    const unsigned = { ...UNSIGNED, chainId: 8453n };
+    expect(Transaction.from(await first?.sign(unsigned))).toMatchObject({ chainId: 8453n, from: WALLET.address });
+    await first?.check?.(8453n);
+    const remedy = /signs for chain \d+, not 8453: .*--chain-id 8453.*web3signerUrl/;
+    await expect(second?.sign(unsigned)).rejects.toThrow(remedy);
+    await expect(second?.check?.(8453n)).rejects.toThrow(remedy);
+    own.close();
+  });
+
+  it("its check finds a missing key, a refused login and an outage, but tolerates unsupported methods", async () => {
+    server = await startSigner();
+    const check = async (account = WALLET.address): Promise<void> => signer({ account }).check?.(UNSIGNED.chainId);
+    await expect(check(`0x${"bb".repeat(20)}`)).rejects.toThrow(/has no key for 0xbb/);
+    server.faults.push(answer("{}", 401), answer("{}", 400), answer("{}", 502));
+    await expect(check()).rejects.toThrow(/HTTP 401/);
+    await check();
+    expect(server.asked).not.toContain("eth_signTransaction");
+    server.close();
+    await expect(check()).rejects.toThrow(/is not responding \((ECONN|UND_ERR)/);
   });
 
   it("is caught if it signs something else", async () => {

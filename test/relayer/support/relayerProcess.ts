@@ -14,7 +14,7 @@ const ROUNDS = 4;
 export interface RelayerProcess {
   readonly lines: readonly Readonly<Record<string, unknown>>[];
   readonly child: ChildProcess;
-  /** Resolves with the "ready" log line. */
+  /** Resolves with the log line that says that the relayer has started, whether or not it can work. */
   ready(): Promise<Readonly<Record<string, unknown>>>;
   /** Resolves with the first past or future log line with this message. */
   line(message: string): Promise<Readonly<Record<string, unknown>>>;
@@ -82,21 +82,24 @@ export function startRelayer(options: ProcessOptions): RelayerProcess {
     }),
   );
 
-  async function line(message: string): Promise<Readonly<Record<string, unknown>>> {
+  async function line(...messages: readonly string[]): Promise<Readonly<Record<string, unknown>>> {
     for (;;) {
-      const found = lines.find(({ msg }) => msg === message);
+      const found = lines.find(({ msg }) => messages.includes(String(msg)));
       if (found !== undefined) return found;
       if (child.exitCode !== null || child.signalCode !== null) {
         throw new Error(
-          `the relayer exited without logging "${message}": ${errors.join("")} ${JSON.stringify(lines.slice(-5))}`,
+          `the relayer exited without logging "${messages.join()}": ${errors.join("")} ${JSON.stringify(lines.slice(-5))}`,
         );
       }
       await new Promise<void>((resolve) => waiting.push(resolve));
     }
   }
 
+  // The first release logs only "ready".
+  const ready = (): ReturnType<typeof line> => line("started", "ready");
+
   async function lastRound(): Promise<string | undefined> {
-    const { http } = await line("ready");
+    const { http } = await ready();
     const metrics = await (await fetch(`${String(http)}/metrics`)).text();
     return /^crema_relayer_round_timestamp_seconds (.*)$/m.exec(metrics)?.[1];
   }
@@ -105,7 +108,7 @@ export function startRelayer(options: ProcessOptions): RelayerProcess {
     lines,
     child,
     line,
-    ready: () => line("ready"),
+    ready,
     rounds: async () => {
       let last = await lastRound();
       for (let seen = 0; seen < ROUNDS;) {
