@@ -8,6 +8,7 @@ import type { Standing } from "../../src/lightclient/adoption.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import type { Resume } from "../../src/protocol/Resume.ts";
 import { CommitteeId, Epoch, FIRST_COMMITTEE, Height } from "../../src/protocol/scalars.ts";
+import type { StakeState } from "./stakeState.ts";
 
 export const DAY_SECONDS = 86_400n;
 /** The number of completed days that `pay` pays for. */
@@ -42,10 +43,17 @@ export interface PendingResume extends Pick<Resume, "epoch" | "committee"> {
   readonly applicableAt: bigint;
 }
 
+export interface Head {
+  readonly number: bigint;
+  /** Unix time in seconds. */
+  readonly time: bigint;
+  readonly gasLimit: bigint;
+}
+
 /** Reads a light client, and the stake table that it follows. */
 export interface ClientReader {
-  /** The newest block of the client's chain. Time in seconds. */
-  head(): Promise<{ readonly number: bigint; readonly time: bigint }>;
+  /** The newest block of the client's chain. */
+  head(): Promise<Head>;
   client(): Promise<ClientState>;
   newestCommittee(): Promise<CommitteeId>;
   /** Address of the file with a committee's keys; undefined if the client cannot use it yet. */
@@ -90,16 +98,13 @@ export async function readClientState(
   return { ...state, ...(committee === 0n ? await first() : { committee: CommitteeId(committee), trustedUntil }) };
 }
 
-export async function readHead(
-  provider: Provider,
-  block: bigint | "latest" = "latest",
-): Promise<{ readonly number: bigint; readonly time: bigint }> {
+export async function readHead(provider: Provider, block: bigint | "latest" = "latest"): Promise<Head> {
   const found = await provider.getBlock(block);
   if (found === null) throw new Error(`the chain has no block ${String(block)}`);
-  return { number: BigInt(found.number), time: BigInt(found.timestamp) };
+  return { number: BigInt(found.number), time: BigInt(found.timestamp), gasLimit: found.gasLimit };
 }
 
-export function createL1Reader(book: AddressBook, provider: Provider): L1Reader {
+export function createL1Reader(book: AddressBook, provider: Provider, stake?: Pick<StakeState, "committee">): L1Reader {
   const lightClient = lightClientAt(book.lightClient, provider);
   const stakeTable = stakeTableAt(book.stakeTable, provider);
   const [outages, leases] = [outagesAt(book.outages, provider), leasesAt(book.leases, provider)];
@@ -107,8 +112,10 @@ export function createL1Reader(book: AddressBook, provider: Provider): L1Reader 
   /** The first committee takes over with the first `advance`, but its trust period starts at its creation. */
   async function first(): Promise<Pick<ClientState, "committee" | "trustedUntil">> {
     const [{ createdBlock }, period] = await Promise.all([stakeTable.committee(1n), lightClient.TRUST_PERIOD()]);
-    const trustedUntil = createdBlock === 0n ? NEVER : (await readHead(provider, createdBlock)).time + period;
-    return { committee: FIRST_COMMITTEE, trustedUntil };
+    if (createdBlock === 0n) return { committee: FIRST_COMMITTEE, trustedUntil: NEVER };
+    // Prefer the events, because the endpoint may have dropped the block.
+    const createdAt = stake?.committee(FIRST_COMMITTEE)?.createdAt ?? (await readHead(provider, createdBlock)).time;
+    return { committee: FIRST_COMMITTEE, trustedUntil: createdAt + period };
   }
 
   return {
