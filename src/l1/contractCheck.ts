@@ -49,11 +49,14 @@ export async function checkContracts(
 /** After a reboot, the L1 node may not have reached the block with the contracts yet. */
 async function isSyncing(client: L1Client, book: AddressBook): Promise<boolean> {
   try {
-    return (await client.latestBlock()).number < BigInt(book.deployedAtBlock);
+    if ((await client.latestBlock()).number < BigInt(book.deployedAtBlock)) return true;
   } catch (error) {
     if (isL1Unavailable(error)) return true;
     throw error;
   }
+  // A deployment takes several blocks, and a node may have headers before it has the state. Not every provider has this method.
+  const answers = await client.endpoints.askAll("eth_syncing", []).catch(() => []);
+  return answers.some(({ result }) => typeof result === "object" && result !== null);
 }
 
 function differs(what: string, onL1: string, inFiles: string): readonly string[] {

@@ -21,7 +21,7 @@ export class L1UnavailableError extends Error {
   }
 }
 
-/** Every endpoint that responded serves the wrong chain. */
+/** Every endpoint serves the wrong chain. */
 export class L1WrongChainError extends Error {
   override readonly name = "L1WrongChainError";
   readonly expected: bigint;

@@ -27,12 +27,13 @@ const book: AddressBook = {
 };
 
 /** Checks against an L1 that has this many blocks and no contracts. */
-async function checkAt(height: number): Promise<void> {
+async function checkAt(height: number, syncing: object | false = false): Promise<void> {
   const quantity = (value: number): string => `0x${value.toString(16)}`;
   const hash = `0x${"ab".repeat(32)}`;
   const results: Readonly<Record<string, unknown>> = {
     eth_chainId: quantity(config.l1ChainId),
     eth_call: "0x",
+    eth_syncing: syncing,
     eth_getBlockByNumber: { number: quantity(height), hash, parentHash: hash, timestamp: "0x1", mixHash: hash },
   };
   const server = createServer((request, response) => {
@@ -62,5 +63,6 @@ async function checkAt(height: number): Promise<void> {
 it("the node starts even if its L1 node has not synced up to the contracts yet", async () => {
   await checkAt(0);
   await checkAt(DEPLOYED_AT - 1);
+  await checkAt(DEPLOYED_AT + 1, { currentBlock: "0x65", highestBlock: "0x1000" });
   await expect(checkAt(DEPLOYED_AT)).rejects.toBeInstanceOf(ConfigError);
 });
