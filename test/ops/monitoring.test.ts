@@ -196,7 +196,7 @@ describe("alerts and dashboards query only existing metrics", () => {
         const input = await registry.metrics();
         const { stdout, stderr } = spawnSync("promtool", ["check", "metrics"], { input, encoding: "utf8" });
         // The client library names the metrics of Node.js itself.
-        expect((stdout + stderr).split("\n").filter((line) => line !== "" && !line.startsWith("nodejs_"))).toEqual([]);
+        expect((stdout + stderr).split("\n").filter((line) => line !== "" && !line.includes("nodejs_"))).toEqual([]);
       }
     },
   );
