@@ -289,6 +289,7 @@ function openFollower({ config, book, ports }: Context, client: L1Client): L1Fol
     book,
     decodeNetwork: networkDecoder(book),
     cacheFile: join(config.dataDir, L1_EVENTS_FILE),
+    ...(config.l1Snapshot !== null && { snapshotFile: config.l1Snapshot }),
     pollMs: config.l1PollMs,
     clock,
     logger: logger.child({ part: "l1" }),

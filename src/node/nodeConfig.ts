@@ -51,6 +51,13 @@ export const NODE_FIELDS = {
     parse: integer(50, 600_000),
     default: "6000",
   },
+  l1Snapshot: {
+    env: "CREMA_L1_SNAPSHOT",
+    description:
+      "snapshot of the contracts' events (crema l1-snapshot create), for L1 endpoints that have dropped old logs",
+    parse: optional(text()),
+    default: "",
+  },
   keyDir: {
     env: "CREMA_KEY_DIR",
     description: "directory of a validator's keys and signing record (crema keygen); not needed for an observer",
