@@ -202,7 +202,7 @@ export class Core {
     const ports = this.#ports;
     const { signal } = this.#stopped;
     const chain = await ChainStore.open(ports.store, ports.payloads, Genesis.header(this.#options.config));
-    const voteLog = new VoteLog(ports.journal, chain);
+    const voteLog = new VoteLog(ports.journal, chain, ports.logger);
     await voteLog.replay(beginningOf(chain).epoch);
     this.#isForked = voteLog.isForked || (await chain.fork()) !== undefined;
     this.#lightClient = this.#keptLightClient = await chain.lightClient();
