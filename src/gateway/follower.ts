@@ -10,16 +10,12 @@ import { assert, expectPresent } from "../runtime/assert.ts";
 import type { Clock } from "../runtime/clock.ts";
 import { keepNewest } from "../runtime/keepNewest.ts";
 import type { Archive, ArchivedBlock } from "./archive.ts";
-import { LONG_POLL_MS, type NodeUpdate, type NodeLink } from "./link.ts";
+import { GAP_MAX, LONG_POLL_MS, type NodeUpdate, type NodeLink } from "./link.ts";
 
 /** The node is reported as unresponsive after this long without a response. */
 const SILENCE_MS = 5 * LONG_POLL_MS;
 /** After this long without a response, the node is not expected to recover. */
 const FROZEN_MS = 60 * LONG_POLL_MS;
-/**
- * The gateway is not ready while the archive lags by more blocks than this, because it cannot report finality promptly.
- */
-const GAP_MAX = 16n;
 /** The time to finality is not recorded for larger batches, because it is unknown when each block became final. */
 const TIMED_BLOCKS_MAX = 4;
 /** The time to finality is not recorded for blocks older than this, for the same reason. */

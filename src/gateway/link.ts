@@ -67,3 +67,5 @@ export interface GatewayHost extends NodeLink {
 
 /** The long-poll timeout: the node responds after this long even if there is no new block. */
 export const LONG_POLL_MS = 1_000;
+/** The gateway is not ready while its index lags by more blocks than this, because it cannot report finality promptly. */
+export const GAP_MAX = 16n;

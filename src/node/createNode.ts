@@ -248,7 +248,7 @@ async function startParts(context: Context): Promise<Started> {
       cancel();
     },
   );
-  await openAdmin(context, core, transport, health);
+  await openAdmin(context, core, transport, health, () => [...health.warnings(), ...gateway.warnings()]);
   registerNodeMetrics(context.registry, { core, l1: follower, health, clock, storeBytes: sizeOfStores(context) });
   // A gateway that never starts must not hold up a restart.
   const api = await Promise.race([gateway.start(), aborted(context.restarting)]);
@@ -421,11 +421,17 @@ async function openCore(context: Context, wiring: Wiring): Promise<Core> {
 }
 
 /** If the socket path is too long, the node logs a warning and runs without an admin socket. */
-async function openAdmin(context: Context, core: Core, transport: TlsTransport, health: HealthWatch): Promise<void> {
+async function openAdmin(
+  context: Context,
+  core: Core,
+  transport: TlsTransport,
+  health: HealthWatch,
+  warnings: () => readonly string[],
+): Promise<void> {
   const { config, ports, parts } = context;
   const commands: AdminCommands = {
     members: () => transport.peers().map(({ address, connected }) => ({ address, connected })),
-    warnings: health.warnings,
+    warnings,
     signResume: (request) => core.signResume(request),
     health: () => {
       const status = core.status();

@@ -1,4 +1,4 @@
-import type { GatewayHost, GatewaySettings, NodeLink } from "../gateway/link.ts";
+import { GAP_MAX, type GatewayHost, type GatewaySettings, type NodeLink } from "../gateway/link.ts";
 import type { CancelTimer, Clock } from "../runtime/clock.ts";
 import { ConfigError } from "../runtime/configError.ts";
 import { every } from "../runtime/every.ts";
@@ -50,6 +50,7 @@ export class GatewayProcess {
   #failures = 0;
   #lastFailure: string | undefined;
   #rebuilds = 0;
+  #missingBlocks = 0n;
   #isClosed = false;
   #cancelRestart: CancelTimer = () => undefined;
   #cancelTicks: CancelTimer = () => undefined;
@@ -93,6 +94,12 @@ export class GatewayProcess {
     // A gateway that is back counts as working, unless it has a habit of failing.
     if (run?.servedMs !== undefined && this.#failures <= FORGIVEN_MAX) return undefined;
     return this.#failures === 0 ? { code: "starting" } : { code: "gateway", detail: `It had to be restarted. ${last}` };
+  }
+
+  /** A gateway that is filling its index works, but its users see old blocks. */
+  warnings(): readonly string[] {
+    if (this.#missingBlocks <= GAP_MAX) return [];
+    return [`The gateway's index is ${String(this.#missingBlocks)} blocks behind, so the HTTP API is not ready.`];
   }
 
   #spawn(): void {
@@ -145,7 +152,11 @@ export class GatewayProcess {
     };
     return {
       ...node,
-      poll: (from, evidence) => heard(node.poll(from, evidence)),
+      poll: async (from, evidence) => {
+        const update = await heard(node.poll(from, evidence));
+        this.#missingBlocks = update.status.height + 1n - from;
+        return update;
+      },
       restorePayload: (height) => heard(node.restorePayload(height)),
       settings: () =>
         Promise.resolve({ ...this.#settings, port: this.#port, mayReplaceIndex: this.#rebuilds < REBUILDS_MAX }),

@@ -22,7 +22,10 @@ const URL = "http://127.0.0.1:8080";
 function supervised() {
   const clock = manualClock();
   const runs: { readonly host: GatewayHost; readonly end: (ending: Ending) => void }[] = [];
-  const node = { poll: () => Promise.resolve({}), restorePayload: () => new Promise(() => undefined) };
+  const node = {
+    poll: () => Promise.resolve({ status: { height: 100n } }),
+    restorePayload: () => new Promise(() => undefined),
+  };
   const gateway = new GatewayProcess({ port: 0 } as GatewaySettings, {
     clock,
     logger: silentLogger,
@@ -79,6 +82,17 @@ describe("GATE-1: a node knows why its gateway does not work", () => {
     expect((await run().host.settings()).mayReplaceIndex).toBe(true);
     await serve(STABLE_MS);
     expect(gateway.finding()).toBeUndefined();
+  });
+
+  it("one that is filling its index causes only a warning", async () => {
+    const { gateway, run, serve } = supervised();
+    await serve(1_000);
+    expect([gateway.finding(), gateway.warnings()]).toEqual([
+      undefined,
+      [expect.stringContaining("101 blocks behind")],
+    ]);
+    await run().host.poll(Height(100n), 0);
+    expect(gateway.warnings()).toEqual([]);
   });
 
   it("restarts slow down to one in half a minute", async () => {
