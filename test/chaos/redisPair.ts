@@ -1,6 +1,5 @@
 import { Redis } from "ioredis";
 
-import { temporaryFolder } from "../relayer/support/backends.ts";
 import { startFront, startRedisServer, type RedisServer } from "../relayer/support/redisServer.ts";
 
 const PASSWORD = "only-for-tests";
@@ -19,13 +18,12 @@ export interface RedisPair {
   stop(): Promise<void>;
 }
 
-export async function startRedisPair(path: string): Promise<RedisPair> {
-  const folders = [temporaryFolder(), temporaryFolder()] as const;
+export async function startRedisPair(path: string, folders: readonly [string, string]): Promise<RedisPair> {
   const start = async (folder: string): Promise<Member> => {
-    const settings = ["--masterauth", PASSWORD, "--repl-diskless-sync-delay", "0"];
+    const settings = ["--masterauth", PASSWORD, "--repl-diskless-sync-delay", "0", "--logfile", `${folder}.log`];
     return { folder, server: await startRedisServer(path, folder, PASSWORD, settings) };
   };
-  let [master, replica] = [await start(folders[0].path), await start(folders[1].path)];
+  let [master, replica] = [await start(folders[0]), await start(folders[1])];
   const front = await startFront(master.server.port);
   await tell(replica.server, "127.0.0.1", String(master.server.port));
   return {
@@ -42,7 +40,6 @@ export async function startRedisPair(path: string): Promise<RedisPair> {
     stop: async () => {
       await Promise.all([master.server.stop(), replica.server.stop()]);
       front.stop();
-      for (const folder of folders) folder.remove();
     },
   };
 }

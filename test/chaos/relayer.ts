@@ -1,7 +1,7 @@
 import { countOption } from "../../src/cli/options.ts";
 import { commandLine, positive } from "../support/commandLine.ts";
 import { FAULTS } from "./faults.ts";
-import { runRelayerChaos } from "./relayerChaos.ts";
+import { hasPassed, runRelayerChaos } from "./relayerChaos.ts";
 
 interface Options {
   readonly minutes: number;
@@ -32,5 +32,6 @@ const say = options.json
       console.error(text);
     };
 const report = await runRelayerChaos({ seconds, seed, say });
+if (report.folder !== undefined) console.error(`the run failed; its logs and state are in ${report.folder}`);
 console.log(JSON.stringify(report));
-process.exit(report.stuck === 0 && report.lost === 0 ? 0 : 1);
+process.exit(hasPassed(report) ? 0 : 1);

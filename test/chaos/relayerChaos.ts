@@ -9,8 +9,10 @@ import { startProxy } from "../relayer/support/proxy.ts";
 import { createWorld, type World } from "../relayer/support/world.ts";
 import { drawFault, type Stage } from "./faults.ts";
 import { judge, poolSize, type Verdict } from "./judgement.ts";
+import { describeL1, saveL1 } from "./l1Record.ts";
 import { startRedisPair } from "./redisPair.ts";
 import { startReplica, type Replica } from "./replica.ts";
+import { createRunFolder, type RunFolder } from "./runFolder.ts";
 
 /**
  * Runs two relayer replicas, Redis, an L1 node with one-second blocks behind three endpoints, and a committee that
@@ -34,6 +36,8 @@ export interface ChaosReport extends Verdict {
   readonly seed: string;
   readonly finalizations: number;
   readonly faults: Readonly<Record<string, number>>;
+  /** Where the logs and the state of a failed run are. */
+  readonly folder?: string;
 }
 
 /** A block is safe after this many blocks, and finalized after twice as many, which exceeds the deepest reorg. */
@@ -46,6 +50,7 @@ const SETTLE_ATTEMPTS = 1_500;
 const SETTLE_POLL_MS = 200;
 /** While waiting, print the replicas' latest log lines every 30 seconds. */
 const PROGRESS_ATTEMPTS = 150;
+const NOTE_L1_EVERY_MS = 3_000;
 const ANSWERED = [() => true, () => false] as const;
 const ENV = {
   CREMA_POLL_MS: "200",
@@ -61,20 +66,40 @@ const ENV = {
   CREMA_POST_DEADLINE_SECONDS: "10",
 };
 
+export function hasPassed({ stuck, lost }: ChaosReport): boolean {
+  return stuck === 0 && lost === 0;
+}
+
+/** Keeps the logs and the state unless the run passes. */
 export async function runRelayerChaos(options: ChaosOptions): Promise<ChaosReport> {
+  const run = createRunFolder();
+  const say = (text: string): void => {
+    run.note(text);
+    options.say(text);
+  };
+  const report = await runIn(run, { ...options, say }).catch((error: unknown) => {
+    throw new Error(`the run broke off; its logs and state are in ${run.path}`, { cause: error });
+  });
+  if (!hasPassed(report)) return { ...report, folder: run.path };
+  run.remove();
+  return report;
+}
+
+async function runIn(run: RunFolder, options: ChaosOptions): Promise<ChaosReport> {
   if (redisServerPath === undefined) throw new Error("redis-server or valkey-server is needed on PATH");
   const world = await createWorld({ blockTime: 1, slotsInEpoch: SLOTS_IN_EPOCH, rotationInterval: 6, nowMs: Date.now });
   // Bury the deployment and the funding deeper than any reorg.
   await world.anvil.mine(SETTLED_BLOCKS);
-  const redis = await startRedisPair(redisServerPath);
+  const redis = await startRedisPair(redisServerPath, [run.folder("redis-0"), run.folder("redis-1")]);
   const proxies = await Promise.all([1, 2, 3].map(() => startProxy(world.anvil.url)));
   const l1Urls = proxies.map(({ url }) => url);
   const sockets = { CREMA_L1_WS_URLS: world.anvil.url.replace("http", "ws") };
-  const replica = () => startReplica(world, { l1Urls, env: { ...ENV, ...sockets, REDIS_URL: redis.url } });
-  const replicas = [replica(), replica()];
+  const env = { ...ENV, ...sockets, REDIS_URL: redis.url };
+  const replicas = ["replica-0", "replica-1"].map((name) => startReplica(world, run.folder(name), { l1Urls, env }));
   const random = seededRandom(options.seed);
   const stage: Stage = { world, redis, replicas, proxies, random };
   const core = startCore(world);
+  const notes = setInterval(() => void describeL1(world).catch(String).then(run.note), NOTE_L1_EVERY_MS);
   try {
     const faults = await attack(stage, options);
     await core.stop();
@@ -93,8 +118,10 @@ export async function runRelayerChaos(options: ChaosOptions): Promise<ChaosRepor
       faults,
     };
   } finally {
-    await core.stop();
+    clearInterval(notes);
     world.anvil.thaw();
+    await core.stop();
+    await saveL1(world, run);
     await Promise.all(replicas.map((one) => one.stop()));
     await Promise.all(proxies.map((proxy) => proxy.close()));
     await redis.stop();

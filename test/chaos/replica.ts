@@ -1,8 +1,7 @@
-import { readFileSync } from "node:fs";
+import { appendFileSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
-import { temporaryFolder } from "../relayer/support/backends.ts";
 import type { ProcessOptions, RelayerProcess } from "../relayer/support/relayerProcess.ts";
 import type { World } from "../relayer/support/world.ts";
 
@@ -27,10 +26,18 @@ const RESTART_MS = 500;
 const LAST_LINES = 60;
 const STATUS_TIMEOUT_MS = 5_000;
 
-export function startReplica(world: World, options: Partial<ProcessOptions>): Replica {
-  const folder = temporaryFolder();
+/** The output of all its processes goes to `<dataDir>.log`. */
+export function startReplica(world: World, dataDir: string, options: Partial<ProcessOptions>): Replica {
+  const log = (text: string | Buffer): void => {
+    appendFileSync(`${dataDir}.log`, text);
+  };
+  function start(): RelayerProcess {
+    const process = world.start({ ...options, dataDir });
+    for (const output of [process.child.stdout, process.child.stderr]) output?.on("data", log);
+    return process;
+  }
   const ended: RelayerProcess[] = [];
-  let current = world.start({ ...options, dataDir: folder.path });
+  let current = start();
   const reasons: string[] = [];
   let [isStopping, restMs] = [false, RESTART_MS];
   let killed = false;
@@ -40,12 +47,13 @@ export function startReplica(world: World, options: Partial<ProcessOptions>): Re
     for (;;) {
       const how = await current.end();
       ended.push(current);
+      log(`${JSON.stringify({ time: new Date(), msg: "process ended", how: current.child.signalCode ?? current.child.exitCode })}\n`);
       if (stopping()) return;
       if (!killed) reasons.push(how);
       await delay(killed ? restMs : RESTART_MS);
       killed = false;
       if (stopping()) return;
-      current = world.start({ ...options, dataDir: folder.path });
+      current = start();
     }
   }
   void supervise();
@@ -57,11 +65,9 @@ export function startReplica(world: World, options: Partial<ProcessOptions>): Re
       [killed, restMs] = [true, rest];
       await current.kill();
     },
-    stop: async () => {
+    stop: () => {
       isStopping = true;
-      const code = await current.stop();
-      folder.remove();
-      return code;
+      return current.stop();
     },
     status: async () => {
       const { http } = await current.ready();
@@ -69,7 +75,7 @@ export function startReplica(world: World, options: Partial<ProcessOptions>): Re
     },
     drain: async () => {
       const { http } = await current.ready();
-      const token = readFileSync(join(folder.path, "admin.token"), "utf8").trim();
+      const token = readFileSync(join(dataDir, "admin.token"), "utf8").trim();
       const headers = { authorization: `Bearer ${token}` };
       await fetch(`${String(http)}/admin/drain`, { method: "POST", headers });
     },
