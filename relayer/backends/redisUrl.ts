@@ -2,6 +2,8 @@ import { unescape } from "node:querystring";
 
 import type { RedisOptions } from "ioredis";
 
+import { SENTINEL_TLS } from "./redisTls.ts";
+
 const SENTINEL_URL = /^(rediss?)\+sentinel:\/\/(?:([^:@/]*)(?::([^@/]*))?@)?([^@/?#]+)\/([^/?#]+)(?:\?([^#]*))?$/;
 const HOST = /^(\[[0-9a-fA-F:]+\]|[^:[\]]+)(?::(\d{1,5}))?$/;
 const SENTINEL_PORT = 26_379;
@@ -21,7 +23,7 @@ export function parseSentinelUrl(text: string): SentinelOptions | undefined {
   });
   if (scheme === undefined || sentinels.length !== hosts.split(",").length) return undefined;
   const settings = new URLSearchParams(query);
-  const tls = scheme === "rediss" ? { tls: {}, sentinelTLS: {}, enableTLSForSentinelMode: true } : {};
+  const tls = scheme === "rediss" ? SENTINEL_TLS : {};
   return {
     ...tls,
     sentinels,

@@ -30,7 +30,7 @@ describe.runIf(presentBackends().includes("redis"))("Redis over TLS with a passw
     const port = await freePort();
     const tls = ["--tls-port", String(port), "--port", "0", "--tls-cert-file", certificate, "--tls-key-file", key];
     const rest = ["--tls-auth-clients", "no", "--requirepass", "only-for-tests", "--dir", folder.path, "--save", ""];
-    const server = spawn(redisServerPath ?? "", [...tls, ...rest], { stdio: "ignore" });
+    const server = spawn(redisServerPath ?? "", ["--bind", "127.0.0.1", ...tls, ...rest], { stdio: "ignore" });
     stop = async () => {
       const ended = new Promise((resolve) => server.once("exit", resolve));
       server.kill();
