@@ -3,6 +3,7 @@ import { z } from "zod";
 
 import type { Clock } from "../src/runtime/clock.ts";
 import type { Logger } from "../src/runtime/logger.ts";
+import { withoutRepeats } from "../src/runtime/withoutRepeats.ts";
 import type { JobWorker, QueueBackend } from "./backends/backend.ts";
 import type { Intent } from "./tx/intent.ts";
 import type { IntentStatus } from "./tx/intentStatus.ts";
@@ -119,7 +120,6 @@ export function startWorker(backend: QueueBackend, options: IntentWorkerOptions)
     if (isRefused || status.kind === "reverted") {
       throw new UnrecoverableError(`L1 rejected ${intent.label}, which will not be retried: ${status.reason}`);
     }
-    options.ended(job.name, "done");
     return status.kind === "dropped" ? status.reason : status.kind;
   };
   const worker = backend.worker(queue, run, {
@@ -128,8 +128,13 @@ export function startWorker(backend: QueueBackend, options: IntentWorkerOptions)
     lockDuration: LOCK_MS,
     stalledInterval: LOCK_MS / STALLED_CHECKS,
   });
+  const quiet = withoutRepeats(logger, clock);
   worker.on("error", (error) => {
-    logger.debug("worker error", { error: error.message });
+    quiet.warn("worker error", { error: error.message });
+  });
+  // The queue may still refuse to finish a job that `run` has returned from, and then it runs again.
+  worker.on("completed", (job) => {
+    options.ended(job.name, "done");
   });
   worker.on("failed", (job, error) => {
     if (job?.finishedOn !== undefined) options.ended(job.name, "failed");

@@ -12,6 +12,7 @@ export interface JobQueue extends Pick<
 }
 export interface JobWorker extends Pick<Worker, "waitUntilReady" | "pause" | "resume" | "close"> {
   on(event: "error", listener: (error: Error) => void): unknown;
+  on(event: "completed", listener: (job: Job) => void): unknown;
   on(event: "failed", listener: (job: Job | undefined, error: Error) => void): unknown;
 }
 export type JobProcessor = (job: Job, token?: string) => Promise<unknown>;

@@ -4,6 +4,7 @@ import { Redis, type RedisOptions } from "ioredis";
 import { systemClock } from "../../src/runtime/clock.ts";
 import type { Logger } from "../../src/runtime/logger.ts";
 import { BackendError, BackendUnavailableError, type BackendKind, type QueueBackend } from "./backend.ts";
+import { tlsFor } from "./redisTls.ts";
 import { parseSentinelUrl } from "./redisUrl.ts";
 
 /** The timeout for producers and locks. */
@@ -54,10 +55,14 @@ export async function redisBackend(kind: BackendKind, target: string, logger: Lo
   }
   // From now on, commands fail while disconnected instead of queuing in memory.
   fast.options.enableOfflineQueue = false;
+  logOutages(fast, logger);
   const blocking = open({ socketTimeout: WORKER_SILENCE_MS, maxRetriesPerRequest: null });
   return {
     kind,
-    queue: (name, jobs) => new Queue(name, { connection: fast, prefix: PREFIX, defaultJobOptions: jobs }),
+    // BullMQ asks for the version only once, and if that request times out, the queue fails for good. The worker's
+    // connection has no such timeout, so the check is left to it.
+    queue: (name, jobs) =>
+      new Queue(name, { connection: fast, prefix: PREFIX, defaultJobOptions: jobs, skipVersionCheck: true }),
     worker: (name, processor, settings) =>
       new Worker(name, processor, {
         ...{ runRetryDelay: WORKER_RETRY_MS, ...settings },
@@ -84,8 +89,22 @@ function connect(target: string, tuning: Tuning): Redis {
     reconnectOnError: ({ message }) =>
       /READONLY|UNBLOCKED/.test(message) && (tuning.maxRetriesPerRequest === null ? 2 : 1),
   } satisfies RedisOptions;
-  if (/^rediss?:\/\//.test(target)) return new Redis(target, options);
+  if (target.startsWith("rediss://")) return new Redis(target, { ...options, tls: tlsFor(new URL(target).hostname) });
+  if (target.startsWith("redis://")) return new Redis(target, options);
   return new Redis({ ...options, ...(parseSentinelUrl(target) ?? { path: target }) });
+}
+
+/** Logs the start and the end of each outage. In between, every attempt to reconnect fails again. */
+function logOutages(connection: Redis, logger: Logger): void {
+  let isDown = false;
+  connection.on("error", (error: Error) => {
+    if (!isDown) logger.warn("Redis is not responding", { error: error.message });
+    isDown = true;
+  });
+  connection.on("ready", () => {
+    if (isDown) logger.info("Redis is responding again");
+    isDown = false;
+  });
 }
 
 /** Waits for the first connection. On a timeout, rejects with the last connection error. */

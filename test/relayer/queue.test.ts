@@ -65,6 +65,8 @@ describe.each(presentBackends())("the queue on %s", (kind) => {
     const sender = carry(droppedAs("already-done", "StakeTableTooEarly"));
     await queue.put(intent);
     await until("its end", () => sender.ends.length === 1);
+    // An end is reported only once the queue has recorded it, which starts the cooldown.
+    expect(await queue.counts()).toMatchObject({ active: 0 });
     await queue.put(intent);
     ahead = 60;
     await queue.put(intent);

@@ -4,6 +4,8 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { BackendError, BackendUnavailableError, type QueueBackend } from "../../../relayer/backends/backend.ts";
 import { redisBackend } from "../../../relayer/backends/redis.ts";
 import { parseSentinelUrl } from "../../../relayer/backends/redisUrl.ts";
+import { standalone, toIntent } from "../../../relayer/duties/drafts.ts";
+import { openQueue, startWorker } from "../../../relayer/queue.ts";
 import { takeRedisLock, type RedisLock } from "../../../relayer/tx/keyLock.ts";
 import { systemClock } from "../../../src/runtime/clock.ts";
 import { silentLogger, type Logger } from "../../../src/runtime/logger.ts";
@@ -50,6 +52,52 @@ describe.runIf(presentBackends().includes("redis"))("Redis as operators run it",
     atEnd(() => server.kill());
     return server;
   }
+
+  // Vitest also fails this test if any promise of ioredis or BullMQ is rejected without a handler.
+  it("a server that hangs, even while the queue opens, fails the commands but not the process or the queue", async () => {
+    const server = await serve();
+    const lines: string[] = [];
+    const log = (message: string): void => void lines.push(message);
+    const logger = { ...silentLogger, warn: log, info: log };
+    const backend = await redisBackend("redis", server.url, logger);
+    atEnd(() => backend.close());
+    const { redis } = backend;
+    if (redis === undefined) throw new Error("a Redis backend has a connection");
+    const lockOptions = { redis, name: "1:0x01", owner: "us", ttlMs: 1_000, clock: systemClock, logger: silentLogger };
+    const lock = await takeRedisLock(lockOptions, 0);
+    const intent = toIntent(1n, standalone("pay-1", "0x00", "0x01", "pay"));
+    server.freeze();
+    const queue = await openQueue(backend, "work", systemClock, silentLogger);
+    const ends: string[] = [];
+    const worker = startWorker(backend, {
+      queue: "work",
+      pollMs: 20,
+      clock: systemClock,
+      logger: silentLogger,
+      offer: () => Promise.resolve({ kind: "dropped", verdict: "already-done", error: "", reason: "done" }),
+      ended: (kind) => void ends.push(kind),
+    });
+    atEnd(() => worker.close(true));
+    const commands = await Promise.allSettled([
+      queue.put(intent),
+      queue.counts(),
+      queue.drain(),
+      queue.retryFailed(),
+      backend.ping(),
+      lock?.store.load(),
+      lock?.store.commit(new Map(), ["x"]),
+      lock?.release(),
+      takeRedisLock(lockOptions, 0),
+    ]);
+    expect(commands.filter(({ status }) => status === "fulfilled")).toEqual([]);
+    await until("the outage is logged", () => lines.length > 0);
+    server.thaw();
+    await until("the job is done", async () => {
+      await queue.put(intent).catch(() => undefined);
+      return ends.length > 0;
+    });
+    expect(lines).toEqual(["Redis is not responding", "Redis is responding again"]);
+  });
 
   describe("a failover to a replica needs no restart", () => {
     let master: RedisServer;

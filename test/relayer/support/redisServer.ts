@@ -12,6 +12,7 @@ export interface RedisServer {
   kill(): Promise<void>;
   /** SIGSTOP: connections stay open, and nothing answers. */
   freeze(): void;
+  thaw(): void;
   start(): Promise<void>;
   stop(): Promise<void>;
 }
@@ -65,7 +66,8 @@ export async function startRedisServer(
   };
   await start();
   const freeze = (): void => void child?.kill("SIGSTOP");
-  return { url, port, start, freeze, kill: () => end("SIGKILL"), stop: () => end("SIGTERM") };
+  const thaw = (): void => void child?.kill("SIGCONT");
+  return { url, port, start, freeze, thaw, kill: () => end("SIGKILL"), stop: () => end("SIGTERM") };
 }
 
 /** A Sentinel that watches the master at `port`, and replaces it after half a second of silence. */
