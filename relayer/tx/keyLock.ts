@@ -3,6 +3,7 @@ import type { Redis } from "ioredis";
 import type { CancelTimer, Clock } from "../../src/runtime/clock.ts";
 import type { Logger } from "../../src/runtime/logger.ts";
 import type { OutboxStore } from "./outbox.ts";
+import { decodeRecord } from "./records.ts";
 
 /** This process has lost the key's lock, and must not sign, store or send anything. */
 export class FenceLostError extends Error {
@@ -34,12 +35,22 @@ export interface RedisLockOptions {
 }
 
 /**
- * KEYS: lock, fence counter. ARGV: owner, ttl, lowest fence. The counter never decreases, not even if Redis loses it, because the
- * new holder passes the highest fence that it remembers.
+ * KEYS: lock, fence counter, records. ARGV: owner, ttl, lowest fence. The counter never decreases, not even if Redis loses it, because the
+ * new holder passes the highest fence that it remembers. A key that no relayer could have written is deleted, because it would
+ * block all of them for good.
  */
 const TAKE = `
+local function isNot(key, kind)
+  local found = redis.call('TYPE', key).ok
+  return found ~= kind and found ~= 'none'
+end
+if isNot(KEYS[1], 'string') or redis.call('PTTL', KEYS[1]) == -1 then redis.call('DEL', KEYS[1]) end
 local holder = redis.call('GET', KEYS[1])
 if holder then return 0 end
+if isNot(KEYS[2], 'string') or not string.match(redis.call('GET', KEYS[2]) or '0', '^%d+$') then
+  redis.call('DEL', KEYS[2])
+end
+if isNot(KEYS[3], 'hash') then redis.call('DEL', KEYS[3]) end
 local fence = math.max(tonumber(redis.call('GET', KEYS[2]) or '0'), tonumber(ARGV[3])) + 1
 redis.call('SET', KEYS[2], fence)
 redis.call('SET', KEYS[1], fence .. ':' .. ARGV[1], 'PX', ARGV[2])
@@ -74,14 +85,14 @@ export async function takeRedisLock(options: RedisLockOptions, lowestFence: numb
   const { redis, ttlMs, owner } = options;
   const names = keyNames(options.name);
   const askedAt = options.clock.monotonicMs();
-  const fence = Number(await redis.eval(TAKE, 2, names.lock, names.fence, owner, ttlMs, lowestFence));
+  const fence = Number(await redis.eval(TAKE, 3, names.lock, names.fence, names.outbox, owner, ttlMs, lowestFence));
   return fence === 0 ? undefined : new RedisLock(options, fence, askedAt);
 }
 
 export class RedisLock implements KeyLock {
   readonly fence: number;
   readonly store: OutboxStore = {
-    load: async () => new Map(Object.entries(await this.#options.redis.hgetall(this.#names.outbox))),
+    load: () => this.#load(),
     commit: (puts, deletes) => this.#commit(puts, deletes),
   };
   readonly #options: RedisLockOptions;
@@ -111,6 +122,19 @@ export class RedisLock implements KeyLock {
     await this.#options.redis.eval(RELEASE, 1, this.#names.lock, this.#holder);
   }
 
+  /**
+   * Leaves out unreadable records, and `Outbox.open` replaces those that are on this replica's disk. The others stay in
+   * Redis, because a later release may have written them.
+   */
+  async #load(): Promise<ReadonlyMap<string, string>> {
+    const { redis, logger } = this.#options;
+    const all = Object.entries(await redis.hgetall(this.#names.outbox));
+    const records = new Map(all.filter(([, text]) => isRecord(text)));
+    const count = all.length - records.size;
+    if (count > 0) logger.warn("ignoring unreadable records of the outbox in Redis", { count });
+    return records;
+  }
+
   async #commit(puts: ReadonlyMap<string, string>, deletes: readonly string[]): Promise<void> {
     const args = [this.#holder, String(deletes.length), ...deletes, ...[...puts].flat()];
     const done = await this.#options.redis.eval(COMMIT, 2, this.#names.lock, this.#names.outbox, ...args);
@@ -135,5 +159,14 @@ export class RedisLock implements KeyLock {
       logger.warn("key lock not renewed", { lock: this.#options.name, error });
     }
     if (!this.#lost) this.#schedule();
+  }
+}
+
+function isRecord(text: string): boolean {
+  try {
+    decodeRecord(text);
+    return true;
+  } catch {
+    return false;
   }
 }

@@ -2,11 +2,15 @@ import { Redis } from "ioredis";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 
 import { FenceLostError, takeRedisLock, type RedisLock } from "../../../relayer/tx/keyLock.ts";
+import { encodeRecord, recordKey } from "../../../relayer/tx/records.ts";
+import { newSlot } from "../../../relayer/tx/transitions.ts";
+import { ZERO_HASH } from "../../../src/crypto/hash.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
 import { presentBackends, redisServerPath, temporaryFolder } from "../support/backends.ts";
 import { manualClock } from "../../support/manualClock.ts";
 import { startRedisServer, type RedisServer } from "../support/redisServer.ts";
 
+const FEES = { maxFeePerGas: 1n, maxPriorityFeePerGas: 1n };
 const present = presentBackends().includes("redis");
 
 describe.runIf(present)("LOCK-1: one sender per key across all replicas on one Redis", () => {
@@ -39,7 +43,12 @@ describe.runIf(present)("LOCK-1: one sender per key across all replicas on one R
     if (lock !== undefined) locks.push(lock);
     return lock;
   }
-  const put = new Map([["slot/1", "{}"]]);
+  const record = (nonce: number): [string, string] => {
+    const attempt = { hash: ZERO_HASH, raw: "0x02", fees: FEES, intentId: null, signedAtMs: 0 };
+    const slot = { ...newSlot(nonce), attempts: [attempt] };
+    return [recordKey(slot), encodeRecord(slot)];
+  };
+  const put = new Map([record(1)]);
 
   it("the second waits until the first releases the key, and gets a higher fence", async () => {
     const first = await take("a");
@@ -81,19 +90,22 @@ describe.runIf(present)("LOCK-1: one sender per key across all replicas on one R
 
   it("commits are atomic and apply deletes first", async () => {
     const lock = await take("a");
-    await lock?.store.commit(
-      new Map([
-        ["a", "1"],
-        ["b", "2"],
-      ]),
-      [],
-    );
-    await lock?.store.commit(new Map([["c", "3"]]), ["a"]);
-    expect(await lock?.store.load()).toEqual(
-      new Map([
-        ["b", "2"],
-        ["c", "3"],
-      ]),
-    );
+    await lock?.store.commit(new Map([record(1), record(2)]), []);
+    await lock?.store.commit(new Map([record(3)]), [...put.keys()]);
+    expect(await lock?.store.load()).toEqual(new Map([record(2), record(3)]));
+  });
+
+  it.each([
+    ["a lock that never expires", "SET", "lock", ["x"]],
+    ["a lock of another type", "SADD", "lock", ["x"]],
+    ["a fence that is no number", "SET", "fence", ["x"]],
+    ["a fence of another type", "SADD", "fence", ["x"]],
+    ["an outbox of another type", "SET", "outbox", ["x"]],
+    ["an unreadable record", "HSET", "outbox", ["slot/7", "{"]],
+  ])("is not blocked by %s", async (_damage, command, key, args) => {
+    await redis.call(command, `crema:relayer:{1:0x${String(name)}}:${key}`, ...args);
+    const lock = await take("a");
+    await lock?.store.commit(put, []);
+    expect(await lock?.store.load()).toEqual(put);
   });
 });
