@@ -1,6 +1,6 @@
 import type { CancelTimer, Clock } from "../../src/runtime/clock.ts";
 import type { Logger } from "../../src/runtime/logger.ts";
-import { displayUrl } from "../../src/runtime/httpAddress.ts";
+import { endpointName } from "../../src/runtime/endpointNames.ts";
 
 export interface HeadHintsOptions {
   /** `ws://` or `wss://` addresses of L1 nodes. */
@@ -36,7 +36,7 @@ export function watchHeads(options: HeadHintsOptions): HeadHints {
     hintedAt = now;
     onHead();
   };
-  const connections = urls.map((url) => keepConnected(url, options, hint));
+  const connections = urls.map((url, index) => keepConnected(url, endpointName(url, index, urls), options, hint));
   return {
     close: () => {
       for (const close of connections) close();
@@ -45,8 +45,12 @@ export function watchHeads(options: HeadHintsOptions): HeadHints {
 }
 
 /** Stays connected to a node until the returned function is called. */
-function keepConnected(url: string, { clock, logger }: HeadHintsOptions, hint: () => void): () => void {
-  const endpoint = displayUrl(url);
+function keepConnected(
+  url: string,
+  endpoint: string,
+  { clock, logger }: HeadHintsOptions,
+  hint: () => void,
+): () => void {
   let [failures, isClosed] = [0, false];
   let socket: WebSocket | undefined;
   let cancel: CancelTimer = () => undefined;

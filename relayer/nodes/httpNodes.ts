@@ -6,10 +6,12 @@ import { toHex } from "../../src/codec/hex.ts";
 import * as Header from "../../src/protocol/Header.ts";
 import * as Resume from "../../src/protocol/Resume.ts";
 import { Epoch } from "../../src/protocol/scalars.ts";
-import { systemClock } from "../../src/runtime/clock.ts";
+import { sleep, systemClock, type Clock } from "../../src/runtime/clock.ts";
+import { endpointName } from "../../src/runtime/endpointNames.ts";
+import { messageOf } from "../../src/runtime/errors.ts";
 import type { Logger } from "../../src/runtime/logger.ts";
 import * as Questions from "../../src/sdk/endpoints.ts";
-import { EndpointsError, ProblemError } from "../../src/sdk/errors.ts";
+import { EndpointsError, isBusy, ProblemError } from "../../src/sdk/errors.ts";
 import { createTransport, type Transport } from "../../src/sdk/transport.ts";
 import type { Nodes } from "./nodes.ts";
 
@@ -17,6 +19,7 @@ export interface NodesOptions {
   readonly urls: readonly string[];
   readonly timeoutMs: number;
   readonly logger: Logger;
+  readonly clock?: Clock;
 }
 
 /** Far larger than a page of evidence. */
@@ -24,12 +27,20 @@ const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
 const HANDOVER_PAGES_MAX = 64;
 /** The most pieces of evidence accepted from one node per round. Verifying their signatures blocks the relayer. */
 const PIECES_MAX = 8;
+/** The pause before each repeat of a failed request. A node that is down delays only the round that finds that out. */
+export const REPEAT_DELAYS_MS: readonly number[] = [0, 20, 40, 80];
+const SERVER_ERROR = 500;
 
 interface Node {
   readonly logger: Logger;
+  readonly clock: Clock;
+  readonly timeoutMs: number;
+  /** Its name in logs, which is unique and has no secrets. */
   readonly url: string;
   readonly transport: Transport;
   reachable: boolean;
+  /** Why the last request failed. */
+  reason: string;
   /** Whether a request is in flight to check if the node has recovered. */
   isProbing: boolean;
 }
@@ -41,19 +52,22 @@ export function finalizationKey({ header, certificate }: FinalizedHeader): strin
 
 /** SOURCE-1: queries every node, so that a lagging or dishonest one cannot hide the newest block. */
 export function createNodes(options: NodesOptions): Nodes {
-  const { logger } = options;
-  const nodes: readonly Node[] = options.urls.map((url) => ({
+  const { logger, urls, timeoutMs, clock = systemClock } = options;
+  const nodes: readonly Node[] = urls.map((url, index) => ({
     logger,
-    url: new URL(url).origin,
+    clock,
+    timeoutMs,
+    url: endpointName(url, index, urls),
     transport: createTransport({
       endpoints: [url],
       fetch: (address, init) => fetch(address, init),
-      clock: systemClock,
-      patienceMs: options.timeoutMs,
-      requestTimeoutMs: options.timeoutMs,
+      clock,
+      patienceMs: timeoutMs,
+      requestTimeoutMs: timeoutMs,
       answerBytesMax: ANSWER_BYTES_MAX,
     }),
     reachable: true,
+    reason: "",
     isProbing: false,
   }));
 
@@ -64,7 +78,7 @@ export function createNodes(options: NodesOptions): Nodes {
     if (answers.length > 0) unreachable.forEach(probe);
     const all = answers.length > 0 ? answers : await answersOf(unreachable.map(question));
     if (all.length > 0) return all;
-    throw new EndpointsError(nodes.map(({ url }) => ({ endpoint: url, reason: "not responding" })));
+    throw new EndpointsError(nodes.map(({ url, reason }) => ({ endpoint: url, reason })));
   }
 
   return {
@@ -114,15 +128,35 @@ function unique(answers: readonly (FinalizedHeader | undefined)[]): FinalizedHea
 /** Resolves with undefined if the node does not have the requested data. */
 async function ask<S extends z.ZodType>(node: Node, question: Questions.Question<S>): Promise<z.output<S> | undefined> {
   try {
-    const answer = await node.transport.ask(question.request, question.schema, (value) => value);
+    const answer = await askRepeatedly(node, question);
     if (!node.reachable) node.logger.info("node is responding again", { node: node.url });
     node.reachable = true;
     return answer;
   } catch (error) {
-    if (error instanceof ProblemError) return undefined;
+    node.reason =
+      error instanceof EndpointsError ? error.failures.map(({ reason }) => reason).join() : messageOf(error);
     if (node.reachable) node.logger.warn("node is not responding", { node: node.url, error });
     node.reachable = false;
     throw error;
+  }
+}
+
+/** SOURCE-4: repeats a request that failed quickly, unless the node has asked for a rest or was down already. */
+async function askRepeatedly<S extends z.ZodType>(
+  { transport, clock, timeoutMs, reachable }: Node,
+  { request, schema }: Questions.Question<S>,
+): Promise<z.output<S> | undefined> {
+  const firstAtMs = clock.monotonicMs();
+  for (let repeats = 0; ; repeats++) {
+    try {
+      return await transport.ask(request, schema, (value) => value);
+    } catch (error) {
+      if (isBusy(error)) throw error;
+      if (error instanceof ProblemError && error.status < SERVER_ERROR) return undefined;
+      const delayMs = REPEAT_DELAYS_MS[repeats];
+      if (!reachable || delayMs === undefined || clock.monotonicMs() - firstAtMs >= timeoutMs / 2) throw error;
+      await sleep(clock, delayMs);
+    }
   }
 }
 

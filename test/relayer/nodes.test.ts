@@ -1,11 +1,12 @@
 import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 
-import { expect, it } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 
-import { createNodes } from "../../relayer/nodes/httpNodes.ts";
+import { createNodes, REPEAT_DELAYS_MS } from "../../relayer/nodes/httpNodes.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
 import { saltOf, TestChain } from "./support/chain.ts";
-import { startNodeServer } from "./support/nodeServer.ts";
+import { startNodeServer, type NodeServer } from "./support/nodeServer.ts";
 import { until } from "./support/world.ts";
 
 const TIMEOUT_MS = 3_000;
@@ -44,4 +45,69 @@ it("SOURCE-1: an unresponsive node delays only one request, and is used again on
   other.closeAllConnections();
   other.close();
   await good.close();
+});
+
+describe("nodes behind a proxy", () => {
+  const chain = new TestChain({
+    chainId: 1n,
+    stakeTable: `0x${"00".repeat(20)}`,
+    salt: saltOf("x"),
+    epochLength: 100n,
+    l1Number: () => 1n,
+    signers: { committee: 1n, secretKeys: [new Uint8Array(32).fill(1)] },
+  });
+  chain.grow(1);
+  /** The next responses, before requests reach the node again. */
+  let failures: (readonly [status: number, body: string])[] = [];
+  let paths: string[] = [];
+  let node: NodeServer;
+  let origin = "";
+  const proxy = createServer((request, response) => {
+    paths.push(request.url ?? "");
+    const [status, body] = failures.shift() ?? [];
+    if (status !== undefined) response.writeHead(status).end(body);
+    else {
+      const below = `${node.url}${(request.url ?? "").replace(/^\/[ab]/, "")}`;
+      void fetch(below).then(async (answer) => response.writeHead(answer.status).end(await answer.text()));
+    }
+  });
+  beforeAll(async () => {
+    node = await startNodeServer(chain);
+    await new Promise<void>((resolve) => proxy.listen(0, "127.0.0.1", resolve));
+    origin = `http://127.0.0.1:${String((proxy.address() as AddressInfo).port)}`;
+  });
+  beforeEach(() => void ([failures, paths] = [[], []]));
+  afterAll(async () => {
+    proxy.closeAllConnections();
+    proxy.close();
+    await node.close();
+  });
+  const nodesAt = (...prefixes: readonly string[]) =>
+    createNodes({ urls: prefixes.map((prefix) => `${origin}${prefix}`), timeoutMs: 60_000, logger: silentLogger });
+  const pages = (count: number) => Array.from({ length: count }, () => [200, "<html></html>"] as const);
+
+  it("SOURCE-4: repeats a failed request a few times, and then names the cause", async () => {
+    const nodes = nodesAt("/a");
+    failures = pages(REPEAT_DELAYS_MS.length);
+    expect(await nodes.newest()).toHaveLength(1);
+    failures = pages(REPEAT_DELAYS_MS.length + 1);
+    await expect(nodes.newest()).rejects.toThrow("status 200 without JSON");
+  });
+
+  it.each([
+    [503, "not-ready"],
+    [429, "rate-limited"],
+  ])("SOURCE-4: does not take status %i to mean that the node has no block", async (status, code) => {
+    const problem = { type: `urn:crema:problem:${code}`, title: code, status, code, detail: code, values: {} };
+    failures = Array.from({ length: 10 }, () => [status, JSON.stringify(problem)] as const);
+    await expect(nodesAt("/a").newest()).rejects.toThrow(code);
+  });
+
+  it("keeps each node's path prefix, and its own place in its evidence", async () => {
+    await nodesAt("/a", "/b/").evidence(new Map([[`${origin}#2`, 7]]));
+    expect(paths.sort()).toEqual([
+      expect.stringMatching(/^\/a\/v1\/evidence\?\w+=0/),
+      expect.stringMatching(/^\/b\/v1\/evidence\?\w+=7/),
+    ]);
+  });
 });
