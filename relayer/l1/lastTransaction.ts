@@ -3,6 +3,7 @@ import * as z from "zod";
 import type { Hash } from "../../src/crypto/hash.ts";
 import type { AddressBook } from "../../src/l1/addressBook.ts";
 import { contractInterface } from "../../src/l1/contracts.ts";
+import { unlessDropped } from "../../src/l1/history.ts";
 import type { L1Client } from "../../src/l1/l1Client.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 
@@ -20,7 +21,7 @@ export function lastTransaction<T>(
   let known: { readonly hash: Hash; readonly decoded: T | undefined } | undefined;
   let from = BigInt(book.deployedAtBlock);
 
-  return async () => {
+  async function find(): Promise<T | undefined> {
     const { number: to } = await client.latestBlock();
     for await (const { found } of client.logs({ events, from, to, isBackward: true })) {
       const last = found.at(-1);
@@ -38,5 +39,7 @@ export function lastTransaction<T>(
       break;
     }
     return known?.decoded;
-  };
+  }
+  // The search goes backwards, so it reaches dropped history only if there is no newer event.
+  return () => unlessDropped(find());
 }

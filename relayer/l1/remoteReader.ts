@@ -1,5 +1,6 @@
 import type { RemoteBook } from "../../src/l1/addressBook.ts";
 import { contractInterface, lightClientAt, remoteLightClientAt } from "../../src/l1/contracts.ts";
+import { unlessDropped } from "../../src/l1/history.ts";
 import { readKeyFiles } from "../../src/l1/installation.ts";
 import type { L1Client } from "../../src/l1/l1Client.ts";
 import { toHash, type Hash } from "../../src/crypto/hash.ts";
@@ -34,6 +35,16 @@ export function createRemoteReader(book: RemoteBook, client: L1Client, stake: St
   const isLearned = async (id: CommitteeId): Promise<boolean> => (await remote.committee(id)).createdBlock !== 0n;
   const newestCommittee = (): CommitteeId => stake.newestCommittees(1)[0]?.id ?? NO_COMMITTEE;
 
+  async function lastNote(): Promise<Hash | undefined> {
+    const { number: to } = await client.latestBlock();
+    const from = to > SEARCH_BLOCKS ? to - SEARCH_BLOCKS : 0n;
+    for await (const { found } of client.logs({ events, from, to, isBackward: true })) {
+      const hash = found.at(-1)?.topics[1];
+      if (hash !== undefined) return toHash(hash);
+    }
+    return undefined;
+  }
+
   return {
     isLearned,
     head: () => readHead(provider),
@@ -51,14 +62,7 @@ export function createRemoteReader(book: RemoteBook, client: L1Client, stake: St
       return BigInt(account) === 0n || !isKnown ? undefined : account;
     },
     keyFiles: (committees) => readKeyFiles(common, provider, committees),
-    noted: async () => {
-      const { number: to } = await client.latestBlock();
-      const from = to > SEARCH_BLOCKS ? to - SEARCH_BLOCKS : 0n;
-      for await (const { found } of client.logs({ events, from, to, isBackward: true })) {
-        const hash = found.at(-1)?.topics[1];
-        if (hash !== undefined) return toHash(hash);
-      }
-      return undefined;
-    },
+    // A note that the endpoint has dropped is too old for a proof anyway.
+    noted: () => unlessDropped(lastNote()),
   };
 }
