@@ -1,3 +1,4 @@
+import { messageOf } from "../src/runtime/errors.ts";
 import type { HttpOptions } from "./http/server.ts";
 import type { Relayer } from "./relayer.ts";
 
@@ -9,8 +10,18 @@ export function combineRelayers(
 ): HttpOptions["relayer"] {
   const all = [onL1, ...others.values()];
   return {
-    // Only L1 determines health. A problem on another chain must not mark the process as unhealthy.
-    checkReady: () => onL1.checkReady(),
+    checkReady: async () => {
+      const onOthers = [...others].map(([chain, each]) =>
+        each.checkReady().then(
+          () => [],
+          (error: unknown) => [`chain ${chain}: ${messageOf(error)}`],
+        ),
+      );
+      await onL1.checkReady();
+      const reasons = (await Promise.all(onOthers)).flat();
+      if (reasons.length > 0) throw new Error(reasons.join("; "));
+    },
+    // Only L1 determines health. A problem on another chain must not get the process restarted.
     need: () => onL1.need(),
     isActive: () => onL1.isActive(),
     measure: async () => {

@@ -1,6 +1,7 @@
 import { formatEther } from "ethers";
 
 import { sleep, type CancelTimer, type Clock } from "../src/runtime/clock.ts";
+import { messageOf } from "../src/runtime/errors.ts";
 import type { Logger } from "../src/runtime/logger.ts";
 import type { Random } from "../src/runtime/random.ts";
 import { toHex } from "../src/codec/hex.ts";
@@ -9,15 +10,18 @@ import { createSources, type Ports } from "./assemble.ts";
 import type { JobWorker, QueueBackend } from "./backends/backend.ts";
 import type { RelayerConfig } from "./config.ts";
 import { dailyCost } from "./metrics/dailyCost.ts";
-import { toIntent, type Draft } from "./duties/drafts.ts";
+import { PRIORITY, toIntent } from "./duties/drafts.ts";
 import type { State } from "./duties/duty.ts";
+import { Failures } from "./failures.ts";
 import type { HeadHints } from "./l1/headHints.ts";
 import type { Metrics } from "./metrics/metrics.ts";
 import { openQueue, startWorker, type IntentQueue } from "./queue.ts";
-import { Rounds } from "./round.ts";
+import { Rounds, type Put } from "./round.ts";
 import { openSession, runSession, type Session } from "./session.ts";
 import { refuseForeignSender } from "./tx/foreignSender.ts";
+import { FenceLostError } from "./tx/keyLock.ts";
 import type { LevelStore } from "./tx/levelStore.ts";
+import { neededAgain } from "./tx/neededAgain.ts";
 import type { TxLimits } from "./tx/txManager.ts";
 import { withoutRepeats } from "../src/runtime/withoutRepeats.ts";
 
@@ -39,6 +43,9 @@ const BALANCE_EVERY_MS = 30_000;
 /** A relayer without a successful round for this long is not ready. */
 const IDLE_MS = 120_000;
 const CLOSE_TIMEOUT_MS = 5_000;
+const ROUND = "reading the contracts";
+const STORING = "storing calls";
+const BALANCE = "reading the balance";
 
 export interface RelayerStatus {
   readonly address: string;
@@ -62,6 +69,7 @@ export class Relayer {
   readonly #wakeup: Wakeup;
   /** Suppresses repeats, because the loops would otherwise log the same warning in every round. */
   readonly #logger: Logger;
+  readonly #failures = new Failures();
   #queue: IntentQueue | undefined;
   #worker: JobWorker | undefined;
   #store: LevelStore | undefined;
@@ -172,7 +180,7 @@ export class Relayer {
       costPerDay: { ether: formatEther(wei), gas: gas.toString(), transactions: count },
       endpoints: ports.l1Client.endpoints.health(),
       transactions,
-      jobs: (await this.#queue?.counts()) ?? {},
+      jobs: (await this.#queue?.counts().catch(() => undefined)) ?? {},
     };
   }
 
@@ -198,10 +206,19 @@ export class Relayer {
     const { backend, ports, clock } = this.#options;
     const need = this.need();
     if (need !== undefined) throw new Error(need);
-    await backend.ping();
+    await backend.ping().catch((error: unknown) => {
+      throw new Error(`the queue is not accepting jobs: ${messageOf(error)}`, { cause: error });
+    });
     await ports.l1Client.endpoints.head();
-    if (this.#refusal !== undefined) throw new Error("failed to acquire the key lock", { cause: this.#refusal });
-    if (this.isActive() && clock.monotonicMs() - this.#decidedMs > IDLE_MS)
+    if (this.#refusal !== undefined) throw new Error(`failed to acquire the key lock: ${messageOf(this.#refusal)}`);
+    if (!this.isActive()) {
+      // A standby runs no rounds, which would show whether the nodes respond.
+      await ports.nodes.newest();
+      return;
+    }
+    const failing = this.#failures.describe();
+    if (failing !== undefined) throw new Error(failing);
+    if (clock.monotonicMs() - this.#decidedMs > IDLE_MS)
       throw new Error("no round has succeeded for two minutes: see the log");
   }
 
@@ -211,8 +228,10 @@ export class Relayer {
     while (!this.#stopped) {
       const session = this.#draining ? undefined : await this.#take(store);
       if (session === undefined) {
-        if (!wasStandby) logger.info(this.#draining ? "drained" : "standing by: another replica holds the key");
-        wasStandby = true;
+        const isStandby = this.#draining || this.#refusal === undefined;
+        if (isStandby && !wasStandby)
+          logger.info(this.#draining ? "drained" : "standing by: another replica holds the key");
+        wasStandby = isStandby;
         await sleep(clock, Math.min(config.pollMs, config.lockTtlMs / 4));
         continue;
       }
@@ -220,17 +239,34 @@ export class Relayer {
       this.#fence = Math.max(this.#fence, session.lock.fence);
       await this.#refuseForeignSender(session);
       this.#decidedMs = clock.monotonicMs();
-      this.#session = session;
-      await this.#startWorker();
-      const rounds = this.#decide(session, queue);
-      const isOver = (): boolean => this.#stopped || (this.#draining && isIdle(session));
-      await runSession(session, isOver, { pollMs: config.pollMs, wakeup: this.#wakeup, logger: this.#logger });
-      this.#session = undefined;
-      await this.#worker?.pause(true);
-      await rounds;
+      await this.#serve(session, queue);
       const released = session.lock.release().catch(() => undefined);
       await withTimeout(clock, released, CLOSE_TIMEOUT_MS);
+      if (this.#refusal !== undefined) await sleep(clock, config.pollMs);
     }
+  }
+
+  /** Runs the worker, the rounds and the transaction manager until the key is lost or no longer wanted. */
+  async #serve(session: Session, queue: IntentQueue): Promise<void> {
+    const failures = this.#failures;
+    this.#session = session;
+    try {
+      await this.#startWorker();
+    } catch (error) {
+      // A worker whose first request has failed never recovers, so the next session gets a new one.
+      this.#logger.warn("failed to start the queue's worker", { error });
+      const worker = this.#worker;
+      [this.#session, this.#worker, this.#refusal] = [undefined, undefined, error];
+      await worker?.close(true);
+      return;
+    }
+    const rounds = this.#decide(session, queue);
+    const isOver = (): boolean => this.#stopped || (this.#draining && isIdle(session));
+    const { pollMs } = this.#options.config;
+    await runSession(session, isOver, { pollMs, wakeup: this.#wakeup, failures, logger: this.#logger });
+    this.#session = undefined;
+    await this.#worker?.pause(true);
+    await rounds;
   }
 
   /** Runs only once, before this process sends its first transaction. */
@@ -256,7 +292,7 @@ export class Relayer {
     const owner = this.#owner;
     try {
       const shared = { backend, store, ports, limits, owner, lockTtlMs, clock, logger };
-      const session = await openSession({ ...shared, observer: metrics }, this.#fence);
+      const session = await openSession({ ...shared, observer: metrics, failures: this.#failures }, this.#fence);
       this.#refusal = undefined;
       return session;
     } catch (error) {
@@ -277,7 +313,11 @@ export class Relayer {
       ...{ clock, logger, queue: ports.queue, pollMs: config.pollMs },
       offer: async (intent, askedAtMs) => {
         if (this.#session === undefined) throw new Error("standing by");
-        const status = await this.#session.manager.offer(intent, askedAtMs);
+        const status = await this.#session.manager.offer(intent, askedAtMs).catch((error: unknown) => {
+          if (!(error instanceof FenceLostError)) this.#failures.failed(STORING, error);
+          throw error;
+        });
+        this.#failures.succeeded(STORING);
         if (status.kind === "planned") this.#wakeup.notify();
         return status;
       },
@@ -290,35 +330,64 @@ export class Relayer {
 
   /** Runs rounds and queues the resulting calls for as long as this process holds the key. */
   async #decide(session: Session, queue: IntentQueue): Promise<void> {
+    const failures = this.#failures;
     const { config, clock, metrics, ports } = this.#options;
-    const { address } = ports.signer;
     const sources = createSources(ports, config, session, this.#logger, () => this.#isAdvanceAsked);
-    const rounds = new Rounds(sources, ports.createDuties(sources));
-    const put = (draft: Draft): Promise<void> => queue.put(toIntent(ports.chain.chainId, draft));
+    const rounds = new Rounds(sources, ports.createDuties(sources), failures);
+    const put = putInto(queue, session, ports.chain.chainId);
     let balanceAtMs = -Infinity;
     while (!this.#stopped && this.#session === session) {
       try {
         if (!this.#draining) {
           const isAsked = this.#isAdvanceAsked;
           this.#state = await rounds.run(put);
-          if (isAsked) this.#isAdvanceAsked = false;
+          if (isAsked && rounds.hasDecidedPost()) this.#isAdvanceAsked = false;
         }
+        failures.succeeded(ROUND);
         this.#decidedMs = clock.monotonicMs();
         metrics.round();
         metrics.progress(this.#state, clock.wallMs());
-        if (clock.monotonicMs() - balanceAtMs >= BALANCE_EVERY_MS) {
-          const balance = await ports.chain.balance(address);
-          this.#balance = balance;
-          metrics.balance(balance);
-          if (balance === 0n) this.#logger.warn("the account has no ether", { address });
-          balanceAtMs = clock.monotonicMs();
-        }
       } catch (error) {
+        failures.failed(ROUND, error);
         this.#logger.warn("a round failed", { error });
+      }
+      if (clock.monotonicMs() - balanceAtMs >= BALANCE_EVERY_MS && (await this.#readBalance())) {
+        balanceAtMs = clock.monotonicMs();
       }
       await sleep(clock, config.pollMs);
     }
   }
+
+  /** Returns whether it succeeded. */
+  async #readBalance(): Promise<boolean> {
+    const { metrics, ports } = this.#options;
+    const { address } = ports.signer;
+    try {
+      this.#balance = await ports.chain.balance(address);
+    } catch (error) {
+      this.#failures.failed(BALANCE, error);
+      this.#logger.warn(`${BALANCE} failed and will be retried`, { error });
+      return false;
+    }
+    this.#failures.succeeded(BALANCE);
+    metrics.balance(this.#balance);
+    if (this.#balance === 0n) this.#logger.warn("the account has no ether", { address });
+    return true;
+  }
+}
+
+/** Queues calls. Rejects if the sender has given up on one that later checkpoints depend on, so that it is reported. */
+function putInto(queue: IntentQueue, { outbox }: Session, chainId: bigint): Put {
+  return async (draft, { head }) => {
+    const intent = neededAgain(outbox, chainId, toIntent(chainId, draft), head.number);
+    await queue.put(intent);
+    const record = outbox.intent(intent.id);
+    if (draft.priority > PRIORITY.handover) return;
+    if (record?.state === "reverted") throw new Error(`${intent.label} ${record.reason}: run the command "retry"`);
+    if (record?.state === "dropped" && record.verdict === "unrecoverable") {
+      throw new Error(`the chain refuses ${intent.label}: ${record.reason}`);
+    }
+  };
 }
 
 /** Whether no transaction is pending. */

@@ -2,12 +2,22 @@ import { L1UnavailableError } from "../src/l1/l1Errors.ts";
 import type { Clock } from "../src/runtime/clock.ts";
 import type { Logger } from "../src/runtime/logger.ts";
 import type { QueueBackend } from "./backends/backend.ts";
+import type { Failures } from "./failures.ts";
 import type { Wakeup } from "./wakeup.ts";
 import type { Ports } from "./assemble.ts";
 import { FenceLostError, localLock, takeRedisLock, type KeyLock } from "./tx/keyLock.ts";
 import type { LevelStore } from "./tx/levelStore.ts";
 import { Outbox, OutboxBrokenError } from "./tx/outbox.ts";
 import { TxManager, type TxLimits, type TxObserver } from "./tx/txManager.ts";
+
+const SENDING = "sending transactions";
+const BROADCASTING = "broadcasting";
+
+/** Outcomes of a broadcast that no other fee can cure. */
+const BLOCKED: ReadonlyMap<string, string> = new Map([
+  ["unfunded", "the account has too little ether"],
+  ["unreached", "no endpoint accepts the transaction"],
+]);
 
 /** The time during which this process holds the key. */
 export interface Session {
@@ -22,6 +32,7 @@ export interface SessionOptions {
   readonly ports: Pick<Ports, "chain" | "signer" | "classify">;
   readonly limits: TxLimits;
   readonly observer: TxObserver;
+  readonly failures: Failures;
   readonly owner: string;
   readonly lockTtlMs: number;
   readonly clock: Clock;
@@ -33,8 +44,9 @@ export interface SessionOptions {
  * this process has held.
  */
 export async function openSession(options: SessionOptions, lowestFence: number): Promise<Session | undefined> {
-  const { backend, ports, limits, observer, clock, logger } = options;
+  const { backend, ports, limits, clock, logger } = options;
   const { chain, signer, classify } = ports;
+  const observer = notingBroadcasts(options.observer, options.failures);
   const lock = await takeLock(options, lowestFence);
   if (lock === undefined) return undefined;
   try {
@@ -49,6 +61,23 @@ export async function openSession(options: SessionOptions, lowestFence: number):
   }
 }
 
+/** A broadcast that fails does not fail the manager's round, so it is counted here. */
+export function notingBroadcasts(observer: TxObserver, failures: Failures): TxObserver {
+  return {
+    ...observer,
+    broadcast: (outcome) => {
+      observer.broadcast(outcome);
+      const reason = BLOCKED.get(outcome);
+      if (reason === undefined) failures.succeeded(BROADCASTING);
+      else failures.failed(BROADCASTING, reason);
+    },
+    updated: (view, slots) => {
+      observer.updated(view, slots);
+      if (slots.every(({ status }) => status !== "pending")) failures.succeeded(BROADCASTING);
+    },
+  };
+}
+
 async function takeLock(options: SessionOptions, lowestFence: number): Promise<KeyLock | undefined> {
   const { backend, ports, owner, lockTtlMs: ttlMs, clock, logger } = options;
   if (backend.redis === undefined) return localLock;
@@ -60,15 +89,18 @@ async function takeLock(options: SessionOptions, lowestFence: number): Promise<K
 export async function runSession(
   { manager }: Session,
   stopped: () => boolean,
-  options: { readonly pollMs: number; readonly wakeup: Wakeup; readonly logger: Logger },
+  options: { readonly pollMs: number; readonly wakeup: Wakeup; readonly failures: Failures; readonly logger: Logger },
 ): Promise<void> {
-  const { pollMs, wakeup, logger } = options;
+  const { pollMs, wakeup, failures, logger } = options;
   while (!stopped()) {
     try {
       await manager.tick();
+      failures.succeeded(SENDING);
     } catch (error) {
+      failures.failed(SENDING, error);
       if (error instanceof FenceLostError || error instanceof OutboxBrokenError) {
-        if (!stopped()) logger.warn("key lock lost", { error });
+        if (!stopped())
+          logger.warn(error instanceof FenceLostError ? "key lock lost" : "releasing the key lock", { error });
         return;
       }
       if (error instanceof L1UnavailableError) logger.warn("L1 is not responding", { error: error.message });

@@ -14,7 +14,7 @@ export interface Intent {
   readonly to: string;
   /** The calldata, as 0x-prefixed hex. */
   readonly data: string;
-  /** A call that needs more gas than this is dropped. */
+  /** A call whose estimate exceeds this is dropped, and the margin ends here. */
   readonly gasMax: bigint;
   /** The wall-clock time at which the urgent fee ceiling starts to apply. */
   readonly urgentAtMs: number;

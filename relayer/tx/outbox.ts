@@ -1,4 +1,5 @@
 import type { Hash } from "../../src/crypto/hash.ts";
+import { messageOf } from "../../src/runtime/errors.ts";
 import {
   decodeRecord,
   encodeRecord,
@@ -98,7 +99,7 @@ export class Outbox {
       for (const store of this.#stores) await store.commit(puts, deletes);
     } catch (cause) {
       if (cause instanceof Error && cause.name === "FenceLostError") throw cause;
-      throw new OutboxBrokenError("the outbox could not be written", { cause });
+      throw new OutboxBrokenError(`the outbox could not be written: ${messageOf(cause)}`, { cause });
     }
   }
 
