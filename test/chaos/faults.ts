@@ -8,12 +8,14 @@ import { Redis } from "ioredis";
 import type { Random } from "../../src/runtime/random.ts";
 import type { Proxy, RpcError } from "../relayer/support/proxy.ts";
 import type { World } from "../relayer/support/world.ts";
+import type { Miner } from "./miner.ts";
 import type { RedisPair } from "./redisPair.ts";
 import type { Replica } from "./replica.ts";
 
 /** The system that faults are injected into. */
 export interface Stage {
   readonly world: World;
+  readonly miner: Miner;
   readonly redis: RedisPair;
   readonly replicas: readonly Replica[];
   /** The endpoints of L1, all in front of one node. */
@@ -27,6 +29,8 @@ export interface Fault {
   readonly weight: number;
   /** The resource that the fault occupies. Two faults on the same resource never overlap. */
   readonly resource: string;
+  /** Whether only honest endpoints can outvote it. A relayer has to believe its only endpoint. */
+  readonly needsMajority?: boolean;
   run(stage: Stage): Promise<void>;
 }
 
@@ -84,9 +88,7 @@ const l1Reorg: Fault = {
   name: "l1Reorg",
   weight: 3,
   resource: "l1",
-  run: async ({ world, random }) => {
-    await world.anvil.rpc("anvil_reorg", [between(random, 1, REORG_DEPTH_MAX), []]);
-  },
+  run: ({ miner, random }) => miner.reorg(between(random, 1, REORG_DEPTH_MAX)),
 };
 
 const l1Away: Fault = {
@@ -126,6 +128,7 @@ interface Way {
   readonly name: string;
   /** Use "one" if more than one faulty endpoint out of three would form a wrong majority. */
   readonly who: "one" | "all";
+  readonly needsMajority?: boolean;
   readonly begin: (proxy: Proxy) => void;
 }
 
@@ -140,6 +143,7 @@ const WAYS: readonly Way[] = [
   {
     name: "endpointLies",
     who: "one",
+    needsMajority: true,
     begin: (proxy) => {
       proxy.lie = (method, _params, truth) => {
         if (method === "eth_blockNumber") return "0xfffffff";
@@ -174,6 +178,7 @@ const WAYS: readonly Way[] = [
   {
     name: "emptyLogs",
     who: "one",
+    needsMajority: true,
     begin: (proxy) => {
       proxy.lie = (method) => (method === "eth_getLogs" ? [] : undefined);
     },
@@ -211,10 +216,11 @@ const WAYS: readonly Way[] = [
 /** The nodes' transaction cost cap during the fee cap fault. An `advance` reaches it at about 30 gwei. */
 const FEE_CAP_ETHER = 0.01;
 
-const endpointFault = ({ name, who, begin }: Way): Fault => ({
+const endpointFault = ({ name, who, needsMajority = false, begin }: Way): Fault => ({
   name,
   weight: 1,
   resource: "endpoints",
+  needsMajority,
   run: async ({ proxies, random }) => {
     const one = between(random, 0, proxies.length - 1);
     const chosen = who === "all" ? proxies : proxies.slice(one, one + 1);
@@ -246,9 +252,9 @@ export const FAULTS: readonly Fault[] = [
 ];
 
 /** Picks a random fault by weight. */
-export function drawFault(random: Random): Fault {
-  let rest = random.fraction() * FAULTS.reduce((sum, { weight }) => sum + weight, 0);
-  for (const fault of FAULTS) {
+export function drawFault(random: Random, faults = FAULTS): Fault {
+  let rest = random.fraction() * faults.reduce((sum, { weight }) => sum + weight, 0);
+  for (const fault of faults) {
     rest -= fault.weight;
     if (rest < 0) return fault;
   }

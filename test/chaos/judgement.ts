@@ -3,7 +3,9 @@ import * as z from "zod";
 
 import { CALLED_CONTRACTS } from "../../relayer/assemble.ts";
 import { errorName } from "../../relayer/l1/contractErrors.ts";
+import { encodeAdvance } from "../../relayer/l1/encode.ts";
 import { contractInterface } from "../../src/l1/contracts.ts";
+import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
 import * as Header from "../../src/protocol/Header.ts";
 import type { World } from "../relayer/support/world.ts";
 import type { Replica } from "./replica.ts";
@@ -29,9 +31,14 @@ export interface Verdict {
   readonly noncesGivenUp: number;
   /** How often a replica exited on its own, for example because Redis was unavailable at startup. */
   readonly exits: number;
+  /** How many of these exits had any other cause. */
+  readonly crashes: number;
+  /** The first checkpoint that is lost, and what L1 says to it now. If L1 refuses it, no relayer could have posted it. */
+  readonly firstLost?: string;
 }
 
 const REASON_MAX = 500;
+const INTERFACES = CALLED_CONTRACTS.map(contractInterface);
 
 const transactionSchema = z.looseObject({
   from: z.string(),
@@ -59,7 +66,9 @@ export async function judge(world: World, replicas: readonly Replica[], say: (te
   const mined = await minedBy(world);
   const calls = mined.filter(({ input }) => input !== "0x");
   for (const call of mined.filter(({ succeeded }) => !succeeded)) say(`reverted: ${await explain(world, call)}`);
-  for (const how of replicas.flatMap((one) => one.exits())) say(`exited unexpectedly: ${how.slice(0, REASON_MAX)}`);
+  const exits = replicas.flatMap((one) => one.exits());
+  for (const { how, isCrash } of exits) say(`${isCrash ? "crashed" : "exited"}: ${how.slice(0, REASON_MAX)}`);
+  const firstLost = world.chain.at(expected.find((height) => !posted.includes(height)) ?? 0n);
   // Ignore `rotate()`: its calldata is always the same, and a redundant call would revert.
   const posts = calls.filter(({ to }) => to?.toLowerCase() === world.deployment.book.lightClient);
   const unique = new Set(posts.map(({ input }) => input));
@@ -78,7 +87,9 @@ export async function judge(world: World, replicas: readonly Replica[], say: (te
       (sum, one) => sum + one.count("nonce was used by another wallet: the key must not be shared"),
       0,
     ),
-    exits: replicas.reduce((sum, one) => sum + one.exits().length, 0),
+    exits: exits.length,
+    crashes: exits.filter(({ isCrash }) => isCrash).length,
+    ...(firstLost !== undefined && { firstLost: await explainLoss(world, firstLost) }),
   };
 }
 
@@ -101,16 +112,25 @@ interface MinedCall {
 }
 
 /** Describes a call, its block, and the result of simulating it on the previous block. */
-async function explain({ anvil, relayerAddress: from }: World, call: MinedCall): Promise<string> {
-  const interfaces = CALLED_CONTRACTS.map(contractInterface);
+async function explain(world: World, call: MinedCall): Promise<string> {
   const { to, input, block, nonce, gasUsed } = call;
-  const name = interfaces.map((contract) => contract.getFunction(input.slice(0, 10))?.name).find(Boolean);
-  const before = toQuantity(block - 1);
-  const again = await anvil.rpc("eth_call", [{ from, to, data: input }, before]).then(
-    () => "nothing",
-    (error: unknown) => (isError(error, "CALL_EXCEPTION") ? errorName(interfaces, error.data ?? "0x") : String(error)),
-  );
+  const name = INTERFACES.map((contract) => contract.getFunction(input.slice(0, 10))?.name).find(Boolean);
+  const again = await errorOf(world, to, input, toQuantity(block - 1));
   return `${name ?? "?"} in block ${String(block)}, nonce ${nonce}, gas ${gasUsed}; simulated on the previous block: ${again}`;
+}
+
+async function explainLoss(world: World, finalized: FinalizedHeader): Promise<string> {
+  const { height, committee, nextCommittee } = finalized.header;
+  const error = await errorOf(world, world.deployment.book.lightClient, encodeAdvance(finalized), "latest");
+  return `height ${String(height)}, committee ${String(committee)}, next ${String(nextCommittee)}; L1's error: ${error}`;
+}
+
+/** Simulates a call, and returns the name of the contract's error. */
+function errorOf({ anvil, relayerAddress: from }: World, to: string | null, data: string, at: string): Promise<string> {
+  return anvil.rpc("eth_call", [{ from, to, data }, at]).then(
+    () => "none",
+    (error: unknown) => (isError(error, "CALL_EXCEPTION") ? errorName(INTERFACES, error.data ?? "0x") : String(error)),
+  );
 }
 
 /** Returns all of the relayer's transactions on the current chain. */
@@ -118,9 +138,8 @@ async function minedBy({ anvil, relayerAddress, deployment }: World): Promise<re
   const head = await anvil.provider.getBlockNumber();
   const mined: MinedCall[] = [];
   for (let number = deployment.book.deployedAtBlock; number <= head; number++) {
-    // After many reorgs, the node may fail to find a block by number. `judge` checks the total against the nonce.
-    const block = blockSchema.nullable().parse(await anvil.rpc("eth_getBlockByNumber", [toQuantity(number), true]));
-    for (const { from, to, input, hash, nonce } of block?.transactions ?? []) {
+    const block = blockSchema.parse(await anvil.rpc("eth_getBlockByNumber", [toQuantity(number), true]));
+    for (const { from, to, input, hash, nonce } of block.transactions) {
       if (from.toLowerCase() !== relayerAddress.toLowerCase()) continue;
       const { status, gasUsed } = receiptSchema.parse(await anvil.rpc("eth_getTransactionReceipt", [hash]));
       mined.push({ to, input, succeeded: status === "0x1", block: number, nonce, gasUsed });

@@ -7,17 +7,19 @@ interface Options {
   readonly minutes: number;
   readonly seconds?: number;
   readonly seed: bigint;
+  readonly flakyEndpoint?: boolean;
   readonly list?: boolean;
   readonly json?: boolean;
 }
 
 const options = commandLine(
   "chaos relayer",
-  "injects random faults into a relayer; exit code 1 if anything is stuck or lost",
+  "injects random faults into a relayer; exit code 1 if anything is stuck or lost, or if a replica crashes",
 )
   .option("--minutes <n>", "how long", positive, 5)
   .option("--seconds <n>", "duration in seconds, instead of --minutes", positive)
   .addOption(countOption("--seed <n>", "seed for the random faults", 1n))
+  .option("--flaky-endpoint", "use a single L1 endpoint, on which a fifth of the requests fail")
   .option("--list", "list the faults and exit")
   .parse()
   .opts<Options>();
@@ -31,7 +33,7 @@ const say = options.json
   : (text: string): void => {
       console.error(text);
     };
-const report = await runRelayerChaos({ seconds, seed, say });
+const report = await runRelayerChaos({ seconds, seed, isEndpointFlaky: options.flakyEndpoint === true, say });
 if (report.folder !== undefined) console.error(`the run failed; its logs and state are in ${report.folder}`);
 console.log(JSON.stringify(report));
 process.exit(hasPassed(report) ? 0 : 1);

@@ -3,13 +3,14 @@ import { setTimeout as delay } from "node:timers/promises";
 import * as z from "zod";
 
 import { seededRandom } from "../support/seededRandom.ts";
-import { stakeTableAt } from "../../src/l1/contracts.ts";
 import { redisServerPath } from "../relayer/support/backends.ts";
-import { startProxy } from "../relayer/support/proxy.ts";
-import { createWorld, type World } from "../relayer/support/world.ts";
-import { drawFault, type Stage } from "./faults.ts";
+import { everyFifth, startProxy } from "../relayer/support/proxy.ts";
+import { createWorld } from "../relayer/support/world.ts";
+import { startCore } from "./core.ts";
+import { drawFault, FAULTS, type Stage } from "./faults.ts";
 import { judge, poolSize, type Verdict } from "./judgement.ts";
 import { describeL1, saveL1 } from "./l1Record.ts";
+import { startMiner } from "./miner.ts";
 import { startRedisPair } from "./redisPair.ts";
 import { startReplica, type Replica } from "./replica.ts";
 import { createRunFolder, type RunFolder } from "./runFolder.ts";
@@ -17,12 +18,15 @@ import { createRunFolder, type RunFolder } from "./runFolder.ts";
 /**
  * Runs two relayer replicas, Redis, an L1 node with one-second blocks behind three endpoints, and a committee that
  * finalizes continuously and hands over whenever L1 has a newer committee. Random faults are injected into all of them.
- * Afterwards, every handover and the newest final block must be on L1, and nothing may be pending.
+ * Afterwards, every handover and the newest final block must be on L1, nothing may be pending, and no replica may
+ * have crashed.
  */
 export interface ChaosOptions {
   readonly seconds: number;
   /** Determines the faults and the gaps between them. The timing of the real processes is not reproducible. */
   readonly seed: bigint;
+  /** Puts the replicas behind a single endpoint, on which a fifth of the requests fail until the very end. */
+  readonly isEndpointFlaky?: boolean;
   readonly say: (text: string) => void;
 }
 
@@ -36,6 +40,8 @@ export interface ChaosReport extends Verdict {
   readonly seed: string;
   readonly finalizations: number;
   readonly faults: Readonly<Record<string, number>>;
+  /** The requests to L1, and how many of them failed. Only with a flaky endpoint. */
+  readonly flakyEndpoint?: { readonly requests: number; readonly failed: number };
   /** Where the logs and the state of a failed run are. */
   readonly folder?: string;
 }
@@ -44,11 +50,12 @@ export interface ChaosReport extends Verdict {
 const SLOTS_IN_EPOCH = 4;
 /** More than the deepest reorg, and enough for a first finalized block. */
 const SETTLED_BLOCKS = 20;
+const BLOCK_MS = 1_000;
 const GAP_MS = { least: 300, most: 2_500 };
 /** Five minutes, to allow for busy machines. */
 const SETTLE_ATTEMPTS = 1_500;
 const SETTLE_POLL_MS = 200;
-/** While waiting, print the replicas' latest log lines every 30 seconds. */
+/** While waiting, print the state of L1 and of the replicas every 30 seconds. */
 const PROGRESS_ATTEMPTS = 150;
 const NOTE_L1_EVERY_MS = 3_000;
 const ANSWERED = [() => true, () => false] as const;
@@ -66,8 +73,8 @@ const ENV = {
   CREMA_POST_DEADLINE_SECONDS: "10",
 };
 
-export function hasPassed({ stuck, lost }: ChaosReport): boolean {
-  return stuck === 0 && lost === 0;
+export function hasPassed({ stuck, lost, crashes }: ChaosReport): boolean {
+  return stuck === 0 && lost === 0 && crashes === 0;
 }
 
 /** Keeps the logs and the state unless the run passes. */
@@ -87,17 +94,27 @@ export async function runRelayerChaos(options: ChaosOptions): Promise<ChaosRepor
 
 async function runIn(run: RunFolder, options: ChaosOptions): Promise<ChaosReport> {
   if (redisServerPath === undefined) throw new Error("redis-server or valkey-server is needed on PATH");
-  const world = await createWorld({ blockTime: 1, slotsInEpoch: SLOTS_IN_EPOCH, rotationInterval: 6, nowMs: Date.now });
+  const world = await createWorld({
+    automine: false,
+    slotsInEpoch: SLOTS_IN_EPOCH,
+    rotationInterval: 6,
+    nowMs: Date.now,
+  });
   // Bury the deployment and the funding deeper than any reorg.
   await world.anvil.mine(SETTLED_BLOCKS);
   const redis = await startRedisPair(redisServerPath, [run.folder("redis-0"), run.folder("redis-1")]);
-  const proxies = await Promise.all([1, 2, 3].map(() => startProxy(world.anvil.url)));
+  const miner = startMiner(world.anvil, BLOCK_MS, (error) => options.say(`no block was mined: ${String(error)}`));
+  const isFlaky = options.isEndpointFlaky === true;
+  const proxies = await Promise.all(Array.from({ length: isFlaky ? 1 : 3 }, () => startProxy(world.anvil.url)));
+  const flaky = isFlaky ? proxies[0] : undefined;
+  if (flaky !== undefined) flaky.mishap = everyFifth(seededRandom(options.seed + 1n));
   const l1Urls = proxies.map(({ url }) => url);
-  const sockets = { CREMA_L1_WS_URLS: world.anvil.url.replace("http", "ws") };
+  // A WebSocket would be a second way to L1.
+  const sockets = isFlaky ? {} : { CREMA_L1_WS_URLS: world.anvil.url.replace("http", "ws") };
   const env = { ...ENV, ...sockets, REDIS_URL: redis.url };
   const replicas = ["replica-0", "replica-1"].map((name) => startReplica(world, run.folder(name), { l1Urls, env }));
   const random = seededRandom(options.seed);
-  const stage: Stage = { world, redis, replicas, proxies, random };
+  const stage: Stage = { world, miner, redis, replicas, proxies, random };
   const core = startCore(world);
   const notes = setInterval(() => void describeL1(world).catch(String).then(run.note), NOTE_L1_EVERY_MS);
   try {
@@ -116,11 +133,12 @@ async function runIn(run: RunFolder, options: ChaosOptions): Promise<ChaosReport
       seed: options.seed.toString(),
       finalizations: Number(world.chain.height),
       faults,
+      ...(flaky !== undefined && { flakyEndpoint: { requests: flaky.requests, failed: flaky.mishaps } }),
     };
   } finally {
     clearInterval(notes);
     world.anvil.thaw();
-    await core.stop();
+    await Promise.all([core.stop(), miner.stop()]);
     await saveL1(world, run);
     await Promise.all(replicas.map((one) => one.stop()));
     await Promise.all(proxies.map((proxy) => proxy.close()));
@@ -129,61 +147,26 @@ async function runIn(run: RunFolder, options: ChaosOptions): Promise<ChaosReport
   }
 }
 
-interface Core {
-  stop(): Promise<void>;
-}
-
-/** Two finalizations a second; handovers name the newest committee that L1 has finalized, as validators see it. */
-function startCore(world: World): Core {
-  const { anvil, deployment, chain } = world;
-  const stakeTable = stakeTableAt(deployment.book.stakeTable, anvil.provider);
-  let [committee, isRunning] = [1n, true];
-
-  async function watchL1(): Promise<void> {
-    while (isRunning) {
-      try {
-        const finalized = await anvil.provider.getBlock("finalized");
-        if (finalized !== null) {
-          committee = await stakeTable.committeeCount({ blockTag: finalized.number });
-          world.setL1Number(BigInt(finalized.number));
-        }
-      } catch {
-        // L1 is unavailable, so validators keep using their last view of it.
-      }
-      await delay(250);
-    }
-  }
-  async function finalize(): Promise<void> {
-    while (isRunning) {
-      chain.grow(1, world.signers(committee === 0n ? 1n : committee));
-      await delay(500);
-    }
-  }
-  const running = [watchL1(), finalize()];
-  return {
-    stop: async () => {
-      isRunning = false;
-      await Promise.all(running);
-    },
-  };
-}
-
 async function attack(stage: Stage, { seconds, say }: ChaosOptions): Promise<Readonly<Record<string, number>>> {
   const { random } = stage;
   const done: Record<string, number> = {};
   const busy = new Set<string>();
   const running: Promise<void>[] = [];
+  const broken: unknown[] = [];
+  const faults = FAULTS.filter(({ needsMajority = false }) => !needsMajority || stage.proxies.length >= 3);
   const endAt = Date.now() + seconds * 1_000;
-  while (Date.now() < endAt) {
+  while (Date.now() < endAt && broken.length === 0) {
     await delay(GAP_MS.least + random.fraction() * (GAP_MS.most - GAP_MS.least));
-    const fault = drawFault(random);
+    const fault = drawFault(random, faults);
     if (busy.has(fault.resource)) continue;
     busy.add(fault.resource);
     done[fault.name] = (done[fault.name] ?? 0) + 1;
     say(`${String(Math.round((endAt - Date.now()) / 1_000))} s left: ${fault.name}`);
-    running.push(fault.run(stage).finally(() => busy.delete(fault.resource)));
+    const ended = fault.run(stage).catch((error: unknown) => void broken.push(error));
+    running.push(ended.finally(() => busy.delete(fault.resource)));
   }
   await Promise.all(running);
+  if (broken.length > 0) throw new AggregateError(broken, "a fault could not be injected");
   return done;
 }
 
@@ -198,8 +181,8 @@ async function settle(stage: Stage, say: (text: string) => void): Promise<number
   const newest = world.chain.height;
   const isThere = await attempts(async (attempt) => {
     if (attempt % PROGRESS_ATTEMPTS === PROGRESS_ATTEMPTS - 1) {
-      say(`L1 at ${(await world.l1Height()).toString()} of ${newest.toString()}`);
-      for (const one of replicas) say(one.lastLines().join("\n"));
+      say(await describeL1(world));
+      for (const one of replicas) say(`readiness: ${JSON.stringify(await one.get("/readyz").catch(String))}`);
     }
     return (await world.l1Height()) === newest;
   });
@@ -211,7 +194,7 @@ async function settle(stage: Stage, say: (text: string) => void): Promise<number
   await attempts(async (attempt) => {
     open = (await openWork(stage)) + (await poolSize(world));
     if (attempt % 25 === 0) {
-      const statuses = await Promise.all(replicas.map((one) => one.status().catch(String)));
+      const statuses = await Promise.all(replicas.map((one) => one.get("/status").catch(String)));
       say(`settling: ${String(open)} open ${JSON.stringify(statuses)}`);
     }
     return open === 0;
@@ -230,7 +213,7 @@ async function attempts(done: (attempt: number) => Promise<boolean>): Promise<bo
 
 /** Counts the replicas that are unresponsive, not drained, or still holding the key. */
 async function openWork({ replicas }: Stage): Promise<number> {
-  const answers = await Promise.all(replicas.map((one) => one.status().catch(() => undefined)));
+  const answers = await Promise.all(replicas.map((one) => one.get("/status").catch(() => undefined)));
   const isDone = (answer: unknown): boolean => drainedSchema.safeParse(answer).success;
   return answers.filter((answer) => !isDone(answer)).length;
 }

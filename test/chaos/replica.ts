@@ -13,17 +13,27 @@ export interface Replica {
   kill(restMs: number): Promise<void>;
   /** Sends SIGTERM without restarting, and returns the exit code. */
   stop(): Promise<number | null>;
-  status(): Promise<unknown>;
+  /** Asks one of its HTTP routes. */
+  get(path: string): Promise<unknown>;
   /** Tells the replica to stop accepting work. */
   drain(): Promise<void>;
-  /** The last log lines of the latest process. */
-  lastLines(): readonly string[];
-  /** The reason for each unexpected exit. */
-  exits(): readonly string[];
+  /** Each time that it exited on its own. */
+  exits(): readonly Exit[];
+}
+
+export interface Exit {
+  /** The exit code and the last output. */
+  readonly how: string;
+  readonly isCrash: boolean;
+}
+
+/** A replica may only exit if Redis is down when it starts. It must then say so, and ask for a restart with code 1. */
+export function isCrash(how: string, lines: RelayerProcess["lines"]): boolean {
+  const hasStarted = lines.some(({ msg }) => msg === "started" || msg === "ready");
+  return hasStarted || !/^exit code 1: Redis is not (responding|accepting jobs): /.test(how);
 }
 
 const RESTART_MS = 500;
-const LAST_LINES = 60;
 const STATUS_TIMEOUT_MS = 5_000;
 
 /** The output of all its processes goes to `<dataDir>.log`. */
@@ -38,7 +48,7 @@ export function startReplica(world: World, dataDir: string, options: Partial<Pro
   }
   const ended: RelayerProcess[] = [];
   let current = start();
-  const reasons: string[] = [];
+  const exits: Exit[] = [];
   let [isStopping, restMs] = [false, RESTART_MS];
   let killed = false;
   const stopping = (): boolean => isStopping;
@@ -47,9 +57,12 @@ export function startReplica(world: World, dataDir: string, options: Partial<Pro
     for (;;) {
       const how = await current.end();
       ended.push(current);
-      log(`${JSON.stringify({ time: new Date(), msg: "process ended", how: current.child.signalCode ?? current.child.exitCode })}\n`);
+      log(
+        `${JSON.stringify({ time: new Date(), msg: "process ended", how: current.child.signalCode ?? current.child.exitCode })}\n`,
+      );
       if (stopping()) return;
-      if (!killed) reasons.push(how);
+      // It may have died just before it was killed.
+      if (!killed || how !== "SIGKILL") exits.push({ how, isCrash: isCrash(how, current.lines) });
       await delay(killed ? restMs : RESTART_MS);
       killed = false;
       if (stopping()) return;
@@ -69,9 +82,9 @@ export function startReplica(world: World, dataDir: string, options: Partial<Pro
       isStopping = true;
       return current.stop();
     },
-    status: async () => {
+    get: async (path) => {
       const { http } = await current.ready();
-      return (await fetch(`${String(http)}/status`, { signal: AbortSignal.timeout(STATUS_TIMEOUT_MS) })).json();
+      return (await fetch(`${String(http)}${path}`, { signal: AbortSignal.timeout(STATUS_TIMEOUT_MS) })).json();
     },
     drain: async () => {
       const { http } = await current.ready();
@@ -79,7 +92,6 @@ export function startReplica(world: World, dataDir: string, options: Partial<Pro
       const headers = { authorization: `Bearer ${token}` };
       await fetch(`${String(http)}/admin/drain`, { method: "POST", headers });
     },
-    lastLines: () => current.lines.slice(-LAST_LINES).map((line) => JSON.stringify(line)),
-    exits: () => reasons,
+    exits: () => exits,
   };
 }
