@@ -1,5 +1,3 @@
-import { readFileSync } from "node:fs";
-
 import { bls12_381 } from "@noble/curves/bls12-381.js";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
@@ -21,6 +19,7 @@ import { createNativeBls } from "../../src/crypto/blsNative.ts";
 import { nobleBls } from "../../src/crypto/blsNoble.ts";
 import { DECODED_KEYS_MAX, cachedDecoder } from "../../src/crypto/decodedKeys.ts";
 import { IDENTITY, OUTSIDE_SUBGROUP } from "../lightclient/invalidSignatures.ts";
+import { hasVectors, readVectors } from "../vectors/published.ts";
 
 const native = await createNativeBls();
 const { verifyAggregate } = await createWasmBls();
@@ -40,9 +39,7 @@ interface Published {
   }[];
   readonly malformedSignatures: readonly Record<"name" | "signature", string>[];
 }
-const published = JSON.parse(
-  readFileSync(new URL("../vectors/external/ethereum-bls.json", import.meta.url), "utf8"),
-) as Published;
+const published = (): Published => readVectors("ethereum-bls.json") as Published;
 
 /** A key on the curve but outside the subgroup: the point with the lowest x that is not of order r. */
 function keyOutsideSubgroup(): Uint8Array {
@@ -76,7 +73,6 @@ const BAD_SIGNATURES: readonly (readonly [string, Uint8Array])[] = [
   ["too long", concatBytes(signature, Uint8Array.of(0))],
   ["with x.c0 at or above the modulus", concatBytes(signature.slice(0, 48), plusModulus(signature.slice(48)))],
   ["outside the subgroup", OUTSIDE_SUBGROUP.signature],
-  ...published.malformedSignatures.map(({ name, signature: bad }) => [name, fromHex(bad)] as const),
 ];
 
 const BAD_KEYS: readonly (readonly [string, Uint8Array])[] = [
@@ -116,30 +112,44 @@ describe.each([
   ["blst", native],
   ["herumi", wasm],
 ] as const)("%s", (_, bls: Bls) => {
-  it.each(published.sign)("BLS-9: Ethereum's $name", ({ secretKey, publicKey, message, signature: expected }) => {
-    const own = bls.publicKey(fromHex(secretKey));
-    expect(toHex(compressedKey(own))).toBe(publicKey);
-    expect(toHex(bls.sign(fromHex(secretKey), fromHex(message)))).toBe(expected);
-    expect(bls.verify(own, fromHex(message), fromHex(expected))).toBe(true);
+  it.skipIf(!hasVectors)("BLS-9: signs as Ethereum's vectors do", () => {
+    for (const { name, secretKey, publicKey, message, signature: expected } of published().sign) {
+      const own = bls.publicKey(fromHex(secretKey));
+      expect(toHex(compressedKey(own)), name).toBe(publicKey);
+      expect(toHex(bls.sign(fromHex(secretKey), fromHex(message))), name).toBe(expected);
+      expect(bls.verify(own, fromHex(message), fromHex(expected)), name).toBe(true);
+    }
+    expect.hasAssertions();
   });
 
-  it.each(published.aggregates)("BLS-9: Ethereum's $name", ({ publicKeys, message, signature: expected }) => {
-    const secrets = new Map(published.sign.map(({ publicKey, secretKey }) => [publicKey, fromHex(secretKey)]));
-    const signers = publicKeys.map((publicKey) => secrets.get(publicKey)!);
-    const keys = signers.map((secretKey) => bls.publicKey(secretKey));
-    expect(bls.verifyAggregate(keys, fromHex(message), fromHex(expected))).toBe(true);
-    const parts = signers.map((secretKey) => bls.sign(secretKey, fromHex(message)));
-    expect(toHex(bls.aggregate(parts)!)).toBe(expected);
+  it.skipIf(!hasVectors)("BLS-9: aggregates as Ethereum's vectors do", () => {
+    const { sign, aggregates } = published();
+    const secrets = new Map(sign.map(({ publicKey, secretKey }) => [publicKey, fromHex(secretKey)]));
+    for (const { name, publicKeys, message, signature: expected } of aggregates) {
+      const signers = publicKeys.map((publicKey) => secrets.get(publicKey)!);
+      const keys = signers.map((secretKey) => bls.publicKey(secretKey));
+      expect(bls.verifyAggregate(keys, fromHex(message), fromHex(expected)), name).toBe(true);
+      const parts = signers.map((secretKey) => bls.sign(secretKey, fromHex(message)));
+      expect(toHex(bls.aggregate(parts)!), name).toBe(expected);
+    }
+    expect.hasAssertions();
   });
 
-  it.each(BAD_SIGNATURES)("BLS-3: refuses a signature that is %s", (_name, bad) => {
-    expect(bls.verify(key, digest(1), bad)).toBe(false);
-    expect(bls.aggregate([bad])).toBeUndefined();
-    expect(bls.aggregate([signature, bad])).toBeUndefined();
-    expect(bls.verifiedSum([key], digest(1), [bad])).toBeUndefined();
-    expect(bls.verifiedSum([key, key], digest(1), [signature, bad])).toBeUndefined();
-    expect(bls.signatureToL1(bad)).toBeUndefined();
+  it.skipIf(!hasVectors)("BLS-3: refuses the malformed signatures of Ethereum's vectors", () => {
+    for (const { name, signature: bad } of published().malformedSignatures) expectRefused(name, fromHex(bad));
+    expect.hasAssertions();
   });
+
+  it.each(BAD_SIGNATURES)("BLS-3: refuses a signature that is %s", expectRefused);
+
+  function expectRefused(name: string, bad: Uint8Array): void {
+    expect(bls.verify(key, digest(1), bad), name).toBe(false);
+    expect(bls.aggregate([bad]), name).toBeUndefined();
+    expect(bls.aggregate([signature, bad]), name).toBeUndefined();
+    expect(bls.verifiedSum([key], digest(1), [bad]), name).toBeUndefined();
+    expect(bls.verifiedSum([key, key], digest(1), [signature, bad]), name).toBeUndefined();
+    expect(bls.signatureToL1(bad), name).toBeUndefined();
+  }
 
   it.each(BAD_KEYS)("BLS-4: refuses a key that is %s", (_name, bad) => {
     expect(bls.verify(bad, digest(1), signature)).toBe(false);
