@@ -263,7 +263,7 @@ function Footer(): JSX.Element {
           <p>
             <b>You’re trusting this node.</b> It sent you this page, and chose {contract}. Your browser checks blocks
             and transactions against the committee listed there. To do without that trust,{" "}
-            <a href="./" download="crema.html">
+            <a href={location.pathname} download="crema.html">
               save this page
             </a>
             , compare its SHA-256 hash with the release, and open it with the network’s address book.

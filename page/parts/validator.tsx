@@ -25,18 +25,31 @@ export function OneValidator({ id, children }: OneValidatorProps): JSX.Element {
       <Loaded answer={market}>
         {(found) => {
           const validator = found.validators.find((each) => String(each.id) === id);
-          return validator === undefined ? <Unknown id={id} /> : children(validator, found, market.refetch);
+          return validator === undefined ? (
+            <Unknown id={id} market={found} />
+          ) : (
+            children(validator, found, market.refetch)
+          );
         }}
       </Loaded>
     </>
   );
 }
 
-function Unknown({ id }: { readonly id: string }): JSX.Element {
+function Unknown({ id, market }: { readonly id: string; readonly market: Market }): JSX.Element {
+  const listed = market.validators.length;
+  const isUnlisted = Number(id) > listed && Number(id) <= listed + market.unlisted;
   return (
     <>
       <h1 class="sr">Validator not found</h1>
-      <EmptyState title={`There’s no validator ${id}`} text="Check the number, or pick one from the list.">
+      <EmptyState
+        title={isUnlisted ? `This page can’t show validator ${id}` : `There’s no validator ${id}`}
+        text={
+          isUnlisted
+            ? `It lists only the oldest ${String(listed)}. Use the crema command for the others.`
+            : "Check the number, or pick one from the list."
+        }
+      >
         <a class="btn" href="#/validators">
           See all validators
         </a>
