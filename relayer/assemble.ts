@@ -78,7 +78,9 @@ export function createPorts(config: RelayerConfig, signer: CheckedSigner, clock:
     ...{ clock, logger },
   });
   const l1 = createL1Reader(book, l1Client.provider);
-  const stake = createStakeState({ client: l1Client, book, cacheFile: join(config.dataDir, "l1-events"), logger });
+  const cacheFile = join(config.dataDir, "l1-events");
+  const snapshot = config.l1Snapshot === null ? {} : { snapshotFile: config.l1Snapshot };
+  const stake = createStakeState({ client: l1Client, book, cacheFile, logger, ...snapshot });
   const nodes = createNodes({ urls: config.nodeUrls, timeoutMs: config.nodeTimeoutMs, logger });
   return {
     ...{ book, l1Client, signer, stake, reader: l1 },

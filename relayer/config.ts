@@ -108,6 +108,13 @@ export const TABLE = {
     parse: milliseconds,
     default: "10000",
   },
+  l1Snapshot: {
+    env: "CREMA_L1_SNAPSHOT",
+    description:
+      "snapshot of the contracts' events (crema l1-snapshot create), for L1 endpoints that have dropped old logs",
+    parse: optional(text()),
+    default: "",
+  },
   addressBook: {
     env: "CREMA_ADDRESS_BOOK",
     description: "JSON file with the contract addresses",

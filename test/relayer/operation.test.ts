@@ -18,7 +18,12 @@ describe("operation of a running relayer", () => {
     world = await createWorld();
     world.chain.grow(3);
     relayer = world.start({
-      env: { CREMA_QUEUE: "auto", CREMA_DASHBOARD: "true", CREMA_HTTP_URL: "https://ops.example/crema/" },
+      env: {
+        CREMA_QUEUE: "auto",
+        CREMA_L1_SNAPSHOT: "none.snapshot",
+        CREMA_DASHBOARD: "true",
+        CREMA_HTTP_URL: "https://ops.example/crema/",
+      },
       npm: true,
     });
     http = String((await relayer.ready())["http"]);
@@ -56,6 +61,10 @@ describe("operation of a running relayer", () => {
     expect(await metrics()).toContain('crema_relayer_signed_total{purpose="send"} 1');
     expect(await metrics()).toMatch(/^crema_relayer_pending_transactions (\d)$[^]*^crema_relayer_nonce_gap \1$/m);
     expect(await relayer.line("ready")).toMatchObject({ http });
+  });
+
+  it("tries the snapshot in l1Snapshot, and carries on without it if L1 has all events", () => {
+    expect(relayer.lines).toContainEqual(expect.objectContaining({ file: "none.snapshot" }));
   });
 
   it("retry and drain need the token, and no secret is in the log", async () => {
