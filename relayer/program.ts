@@ -2,14 +2,13 @@ import { Command } from "commander";
 import { formatUnits } from "ethers";
 
 import { EXIT_CONFIG, flagName, redacted } from "../src/config/configTable.ts";
-import { readAddressBook, readRemoteBook } from "../src/l1/addressBook.ts";
 import { systemClock } from "../src/runtime/clock.ts";
 import { displayUrl, requestTo, urlBelow } from "../src/runtime/httpAddress.ts";
 import { jsonLogger } from "../src/runtime/logger.ts";
-import { readRelayerConfig, TABLE, warningsAbout, type RelayerConfig } from "./config.ts";
+import { checkConfig } from "./checkConfig.ts";
+import { readRelayerConfig, TABLE, type RelayerConfig } from "./config.ts";
 import { describeFailure, EXIT_FAILURE, NoAnswerError } from "./exitCode.ts";
-import { checkSecrets, findAdminToken } from "./http/secrets.ts";
-import { openSigner } from "./keys/openSigner.ts";
+import { findAdminToken } from "./http/secrets.ts";
 import { runDry, startRelayers } from "./run.ts";
 
 /** Shorter than service managers' stop timeouts. Exiting early loses nothing, because all state is on disk. */
@@ -79,14 +78,9 @@ async function ask(flags: Flags, method: "GET" | "POST", path: string): Promise<
   if (!response.ok) process.exitCode = EXIT_FAILURE;
 }
 
-/** Validates the settings, the address books, the key and the secret files as `run` does. */
 async function check(flags: Flags): Promise<void> {
-  const config = configOf(flags);
-  readAddressBook(config.addressBook);
-  for (const remote of config.remoteClients) readRemoteBook(remote.addressBook);
-  for (const warning of warningsAbout(config)) process.stderr.write(`warning: ${warning}\n`);
-  const { address } = await openSigner(config, systemClock);
-  checkSecrets(config);
+  const { address, warnings } = await checkConfig(configOf(flags), systemClock);
+  for (const warning of warnings) process.stderr.write(`warning: ${warning}\n`);
   say(`ok, the relayer's account is ${address}`);
 }
 

@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { createServer as createHttpServer } from "node:http";
 import { createServer, type AddressInfo, type Server } from "node:net";
 import { join } from "node:path";
+import { json } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -120,6 +121,49 @@ describe("a configuration error exits with a code that prevents a restart", () =
       CREMA_RELAYER_KEY: "",
     });
     expect([code, error]).toEqual([1, expect.stringMatching(/^KMS GetPublicKey: CredentialsProviderError: .*\n$/)]);
+  });
+
+  it("relayer: a signer or an L1 that cannot serve another chain is a warning", async () => {
+    const answers: Readonly<Record<string, unknown>> = {
+      eth_chainId: "0x1",
+      eth_blockNumber: "0x200",
+      eth_accounts: [ADDRESS],
+    };
+    const server = createHttpServer((request, response) => {
+      void json(request).then((body) => {
+        const { id, method } = body as { id: unknown; method: string };
+        const error = { code: -32602, message: "distance to target block exceeds maximum proof window" };
+        response.end(
+          JSON.stringify({ jsonrpc: "2.0", id, ...(method in answers ? { result: answers[method] } : { error }) }),
+        );
+      });
+    });
+    await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
+    const url = `http://127.0.0.1:${String((server.address() as AddressInfo).port)}`;
+    const addressBook = file(
+      "other.json",
+      JSON.stringify({
+        chainId: 10,
+        deployedAtBlock: 0,
+        l1Block: ADDRESS,
+        lightClient: ADDRESS,
+        confirmationVerifier: ADDRESS,
+        swaps: ADDRESS,
+      }),
+    );
+    const { code, error } = await run("relayer/main.ts", ["config", "check"], {
+      ...settings,
+      CREMA_L1_URLS: url,
+      CREMA_RELAYER_KEY: "",
+      CREMA_WEB3SIGNER_URL: url,
+      CREMA_SIGNER_ADDRESS: ADDRESS,
+      CREMA_REMOTE_CLIENTS: JSON.stringify([{ addressBook, urls: url }]),
+    });
+    server.close();
+    expect([code, error]).toEqual([
+      0,
+      expect.stringMatching(/no web3signerUrl.*\n.*chain 1, not 10.*\n.*--rpc.eth-proof-window/),
+    ]);
   });
 
   it("relayer: unquoted hexadecimal in a YAML file is read verbatim", async () => {
