@@ -1,13 +1,11 @@
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 
-import { codeOf, messageOf } from "./errors.ts";
+import { codeOf, isPathError, messageOf } from "./errors.ts";
 import type { Logger } from "./logger.ts";
 
 export const SECRET_FILE_BYTES_MAX = 1024 * 1024;
 /** The permissions of the file's group and of other users. */
 const FOREIGN_MODE_BITS = 0o077;
-/** The errors that come from the path or its permissions. Any other, such as EMFILE or EIO, may pass. */
-const LASTING_CODES = new Set(["EACCES", "EPERM", "EISDIR", "ENOTDIR", "ELOOP", "ENAMETOOLONG", "ENXIO"]);
 
 /** `permissions` means that other users have access to the file, and `unreadable` that this user has none. */
 export type SecretFileFault = "missing" | "unreadable" | "permissions" | "too-long";
@@ -68,10 +66,9 @@ function readStart(path: string, length: number): { readonly mode: number; reado
       closeSync(file);
     }
   } catch (error) {
-    const code = codeOf(error) ?? "";
     const detail = `cannot be read: ${messageOf(error)}`;
-    if (code === "ENOENT") throw new SecretFileError("missing", path, detail);
-    if (LASTING_CODES.has(code)) throw new SecretFileError("unreadable", path, detail);
+    if (codeOf(error) === "ENOENT") throw new SecretFileError("missing", path, detail);
+    if (isPathError(error)) throw new SecretFileError("unreadable", path, detail);
     throw new Error(`${path} ${detail}`, { cause: error });
   }
 }

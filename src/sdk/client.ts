@@ -180,6 +180,11 @@ export interface ClientOptions {
   /** The default is `@noble/curves`, which runs everywhere. In Node, `createNativeBls` is about thirty times faster. */
   readonly bls?: Pick<Bls, "verifyAggregate">;
   readonly limits?: Partial<ClientLimits>;
+  /**
+   * `follow` and `watch` retry through an outage for `outageTimeoutMs`. This is called after each of their requests, with the
+   * error that they will retry after, or with undefined if the request succeeded.
+   */
+  readonly onPoll?: (failure: Error | undefined) => void;
 }
 
 /** Times are in milliseconds, sizes in bytes. */

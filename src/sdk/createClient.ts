@@ -58,6 +58,7 @@ export async function createClient(options: ClientOptions): Promise<Client> {
     clock,
     limits,
     useLease,
+    onPoll: options.onPoll,
     submitTo: options.submitTo ?? 1,
     pace: { typicalMs: 0 },
     windows: new Map(),

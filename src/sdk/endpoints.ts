@@ -7,6 +7,7 @@ import type { FinalizationQuery } from "../api/nodeQueries.ts";
 import type { CommitteeId, Epoch, Height, NamespaceId } from "../protocol/scalars.ts";
 import { formatLeaseUse } from "../api/scalars.ts";
 import type { LeaseUse } from "../protocol/Transaction.ts";
+import { urlBelow } from "../runtime/httpAddress.ts";
 import type { Request } from "./transport.ts";
 
 /** The requests that the SDK sends, with the schemas of their responses. A test compares them with the API's routes. */
@@ -110,5 +111,5 @@ export function finalization(query: FinalizationQuery): Question<typeof Wire.fin
 
 /** The WebSocket URL of an endpoint's block stream. */
 export function streamAddress(endpoint: string, from: Height): string {
-  return `${endpoint.replace(/^http/, "ws").replace(/\/+$/, "")}/v1/stream?from=${from.toString()}`;
+  return urlBelow(endpoint, `/v1/stream?from=${from.toString()}`).replace(/^http/, "ws");
 }

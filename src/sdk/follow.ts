@@ -8,7 +8,13 @@ import * as Header from "../protocol/Header.ts";
 import { Height, type NamespaceId } from "../protocol/scalars.ts";
 import * as Transaction from "../protocol/Transaction.ts";
 import type { Clock } from "../runtime/clock.ts";
-import type { FollowNamespaceOptions, NamespaceContent, NamespaceTransaction, VerifiedBlock } from "./client.ts";
+import type {
+  ClientOptions,
+  FollowNamespaceOptions,
+  NamespaceContent,
+  NamespaceTransaction,
+  VerifiedBlock,
+} from "./client.ts";
 import * as Endpoints from "./endpoints.ts";
 import { isTransient, VerificationError } from "./errors.ts";
 import type { BlockWaiter } from "./blockWaiter.ts";
@@ -22,6 +28,7 @@ export interface Follower {
   readonly clock: Clock;
   /** How long an iterator keeps retrying if no endpoint responds. */
   readonly outageTimeoutMs: number;
+  readonly onPoll?: ClientOptions["onPoll"];
 }
 
 /** The next height to fetch, and the hash of its parent. */
@@ -85,7 +92,7 @@ async function* pages<T extends VerifiedBlock>(
  * the iteration immediately.
  */
 function outageTolerance<T>(
-  { clock, outageTimeoutMs }: Follower,
+  { clock, outageTimeoutMs, onPoll }: Follower,
   signal: AbortSignal | undefined,
 ): (page: Promise<readonly T[]>) => Promise<readonly T[]> {
   let since: number | undefined;
@@ -93,11 +100,13 @@ function outageTolerance<T>(
     try {
       const answered = await page;
       since = undefined;
+      onPoll?.(undefined);
       return answered;
     } catch (error) {
       if (signal?.aborted === true) return [];
       since ??= clock.monotonicMs();
       if (!isTransient(error) || clock.monotonicMs() - since >= outageTimeoutMs) throw error;
+      onPoll?.(error);
       return [];
     }
   };

@@ -6,6 +6,8 @@ import { toHash, type Hash } from "../crypto/hash.ts";
 import * as Views from "../api/views.ts";
 import type { CommitteeId } from "../protocol/scalars.ts";
 import { readBoundedText } from "../runtime/boundedBody.ts";
+import { reasonOf } from "../runtime/errors.ts";
+import { requestTo, urlBelow, withoutSecrets } from "../runtime/httpAddress.ts";
 import { sleep, systemClock } from "../runtime/clock.ts";
 import type { Client } from "./client.ts";
 import { withDeadline } from "./deadline.ts";
@@ -190,16 +192,18 @@ async function ask(
   let response: Response;
   let text: string | undefined;
   try {
-    response = await fetch(new URL("swaps", marketMaker.replace(/\/*$/, "/")), {
+    const { url, headers } = requestTo(urlBelow(marketMaker, "/swaps"));
+    response = await fetch(url, {
       method: "POST",
-      headers: { "content-type": "application/json" },
+      headers: { "content-type": "application/json", ...headers },
       body: JSON.stringify(request, (_name, value: unknown) => (typeof value === "bigint" ? value.toString() : value)),
       signal: signal === undefined ? deadline : AbortSignal.any([signal, deadline]),
     });
     text = await readBoundedText(response, ANSWER_BYTES_MAX);
   } catch (error) {
     signal?.throwIfAborted();
-    throw failed(deadline.aborted ? `no response within ${String(timeoutMs)} ms` : String(error));
+    if (deadline.aborted) throw failed(`no response within ${String(timeoutMs)} ms`);
+    throw failed(withoutSecrets(reasonOf(error), marketMaker));
   }
   const json = parseJson(text ?? "");
   const swap = response.ok ? answerSchema.safeParse(json).data?.swap : undefined;

@@ -2,7 +2,7 @@ import * as z from "zod";
 
 import * as Views from "../api/views.ts";
 import { sleep, type Clock } from "../runtime/clock.ts";
-import { requestTo, withoutSecrets } from "../runtime/httpAddress.ts";
+import { requestTo, urlBelow, withoutSecrets } from "../runtime/httpAddress.ts";
 import { EndpointsError, isBusy, PendingError, ProblemError, SdkError, VerificationError } from "./errors.ts";
 import { race, type Attempt, type Failure, type Verdict } from "./race.ts";
 
@@ -171,8 +171,7 @@ function reasonOf(error: unknown): string {
 function addressOf(endpoint: string, { path, query = {} }: Request): string {
   const search = new URLSearchParams();
   for (const [name, value] of Object.entries(query)) if (value !== undefined) search.set(name, value);
-  const text = search.toString();
-  return `${endpoint.replace(/\/+$/, "")}${path}${text === "" ? "" : `?${text}`}`;
+  return urlBelow(endpoint, `${path}?${search.toString()}`);
 }
 
 function payloadOf({ octets }: Request): { headers: Record<string, string>; body?: Uint8Array<ArrayBuffer> } {

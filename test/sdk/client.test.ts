@@ -2,7 +2,7 @@ import { createServer } from "node:http";
 import { connect, createServer as createProxy } from "node:net";
 
 import { Wallet } from "ethers";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 
 import { toHex } from "../../src/codec/hex.ts";
 import { keccakHash } from "../../src/crypto/hash.ts";
@@ -372,6 +372,13 @@ it("ends an iteration without an error when it is aborted mid-request", async ()
   expect(await following.next()).toEqual({ done: true, value: undefined });
 });
 
+it("keeps the path and the query of an endpoint's URL", async () => {
+  const fetch = vi.fn<NonNullable<ClientOptions["fetch"]>>().mockResolvedValue(new Response("no", { status: 404 }));
+  const behindProxy = await cluster.client({ endpoints: ["https://node.example/crema/?key=k"], fetch });
+  await expect(behindProxy.evidence(3)).rejects.toThrow("status 404");
+  expect(fetch.mock.calls[0]?.[0]).toBe("https://node.example/crema/v1/evidence?key=k&from=3");
+});
+
 describe("outages", () => {
   it("following survives an outage of all endpoints, up to the outage timeout", async () => {
     await cluster.node.finalize();
@@ -381,12 +388,15 @@ describe("outages", () => {
       asked.push(url);
       return away ? Promise.reject(new Error("away")) : globalThis.fetch(url, init);
     };
-    const patient = await cluster.client({ fetch, openStream: null, limits: { pollMs: 5 } });
+    const polls: (string | undefined)[] = [];
+    const onPoll: ClientOptions["onPoll"] = (failure) => polls.push(failure?.name);
+    const patient = await cluster.client({ fetch, onPoll, openStream: null, limits: { pollMs: 5 } });
     const following = patient.follow(NAMESPACE, { from: Height(1n) });
     const first = following.next();
     while (asked.length < 6) await new Promise((resolve) => setTimeout(resolve, 5));
     away = false;
     expect((await first).value).toMatchObject({ header: { height: 1n } });
+    expect([polls[0], polls.at(-1)]).toEqual(["EndpointsError", undefined]);
     await following.return();
     away = true;
     const hasty = await cluster.client({ fetch, openStream: null, limits: { pollMs: 5, outageTimeoutMs: 1 } });

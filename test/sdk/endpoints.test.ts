@@ -50,5 +50,6 @@ it("every SDK request matches an API route, with the same schema and a valid que
 
 it("the stream's address follows the endpoint's scheme", () => {
   expect(Endpoints.streamAddress("http://a:1/", height)).toBe(`ws://a:1${STREAM_PATH}?from=1`);
+  expect(Endpoints.streamAddress("HTTPS://a/crema/?key=k", height)).toBe(`wss://a/crema${STREAM_PATH}?key=k&from=1`);
   expect(Endpoints.streamAddress("https://a", height)).toBe(`wss://a${STREAM_PATH}?from=1`);
 });

@@ -70,6 +70,15 @@ describe("a taker", () => {
   const chains = [chainWith(1n, "none"), chainWith(2n, "locked")] as const;
   afterEach(() => vi.restoreAllMocks());
 
+  it("keeps the path, the query and the credentials of the market maker's URL", async () => {
+    const fetching = vi.spyOn(globalThis, "fetch").mockResolvedValue(Response.json({ swap: swapToJson(swap) }));
+    const request = { pays: { chain: chains[0], token, amount: 1n }, gets: { chain: chains[1], token, amount: 1n } };
+    await quoteSwap(nodeWith(0), "https://user:word@maker.example/crema?key=k", request);
+    expect(fetching.mock.calls).toMatchObject([
+      ["https://maker.example/crema/swaps?key=k", { headers: { authorization: `Basic ${btoa("user:word")}` } }],
+    ]);
+  });
+
   it("SWAP-7: rejects terms that differ from the request or expire too late", async () => {
     const quote = (offered: Swap): Promise<Swap> => {
       vi.spyOn(globalThis, "fetch").mockResolvedValue(Response.json({ swap: swapToJson(offered) }));
