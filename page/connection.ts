@@ -1,3 +1,4 @@
+import { requestTo, urlBelow } from "../src/runtime/httpAddress.ts";
 import type { Choices } from "./chain/network.ts";
 import type { Session } from "./chain/session.ts";
 import { startWorker, type AskWallet, type Remote } from "./remote.ts";
@@ -35,7 +36,9 @@ export function connection(): Connection {
 }
 
 export function savedNode(): string | undefined {
-  return isSaved ? (localStorage.getItem(NODE) ?? undefined) : location.origin;
+  if (isSaved) return localStorage.getItem(NODE) ?? undefined;
+  // A node serves the page at its root, so the page's own path is the prefix that a proxy has added.
+  return `${location.origin}${location.pathname.replace(/\/+(index\.html)?$/, "")}`;
 }
 
 /** What the visitor has entered in a saved page. */
@@ -72,9 +75,12 @@ export async function connect(node: string, askWallet: AskWallet): Promise<void>
 /** Fetches the network description. Falls back to the cached copy, because staking needs only Ethereum. */
 async function describeNetwork(node: string): Promise<string> {
   try {
-    const answer = await fetch(`${node}/v1/network`, { signal: AbortSignal.timeout(TIMEOUT_MS) });
-    if (!answer.ok) throw new ConnectionError(`${node} didn’t report its network`);
+    const { url, headers } = requestTo(urlBelow(node, "/v1/network"));
+    const answer = await fetch(url, { headers, signal: AbortSignal.timeout(TIMEOUT_MS) });
+    if (!answer.ok) throw new ConnectionError(`${node} didn’t report its network (HTTP ${String(answer.status)})`);
     const text = await answer.text();
+    // A proxy may answer with a page of its own, which must not replace the cached copy.
+    if (!text.startsWith("{")) throw new ConnectionError(`${node} isn’t a Crema node`);
     localStorage.setItem(networkOf(node), text);
     return text;
   } catch (error) {
