@@ -1,5 +1,3 @@
-import { writeFileSync } from "node:fs";
-
 import { Wallet } from "ethers";
 import type { Command } from "commander";
 
@@ -9,8 +7,9 @@ import { readSignerConfig, SIGNER_FIELDS } from "../opstack/bond/config.ts";
 import { bondKey, runBondSigner } from "../opstack/bond/program.ts";
 import { createSigningRecord } from "../opstack/bond/signingRecord.ts";
 import { NamespaceId } from "../protocol/scalars.ts";
-import { messageOf } from "../runtime/errors.ts";
+import { isPathError, messageOf } from "../runtime/errors.ts";
 import { systemRandom } from "../runtime/random.ts";
+import { writeFileDurably } from "../storage/durableFile.ts";
 import { nodeFileSystem } from "../storage/nodeFileSystem.ts";
 import { openWallet } from "./account.ts";
 import { addSettings, sourcesOf, wholeNumber } from "./options.ts";
@@ -60,8 +59,9 @@ function addKeygen(group: Command): void {
       // The key is written last, because it must not exist without its record.
       await createSigningRecord(nodeFileSystem, recordDir, { address, namespace: NamespaceId(chainId) });
       try {
-        writeFileSync(out, `${secret}\n`, { mode: 0o600, flag: "wx" });
+        writeFileDurably(out, `${secret}\n`, { mode: 0o600, exclusive: true });
       } catch (error) {
+        if (!isPathError(error)) throw error;
         throw new ConfigError([`the key cannot be written: ${messageOf(error)}`]);
       }
       report(options, { text: address, value: { address, file: out, recordDir } });

@@ -1,12 +1,16 @@
 import type { Hex } from "../codec/hex.ts";
 import { keccakHash, type Hash } from "../crypto/hash.ts";
 import type { Confirmation } from "../lightclient/confirmation.ts";
+import { staleCrema } from "../opstack/problems.ts";
 import * as HandoverIndex from "../protocol/HandoverIndex.ts";
 import { Height } from "../protocol/scalars.ts";
 import { expectPresent } from "../runtime/assert.ts";
 import { sleep, type Clock } from "../runtime/clock.ts";
+import { ConfigError } from "../runtime/configError.ts";
+import { messageOf } from "../runtime/errors.ts";
 import type { Logger } from "../runtime/logger.ts";
 import type { Random } from "../runtime/random.ts";
+import { withoutRepeats } from "../runtime/withoutRepeats.ts";
 import type { Client } from "../sdk/client.ts";
 import { EpochReader, NO_SIGNER } from "../sdk/epochReader.ts";
 import { lastHandoverBefore, proveClosed, provePublished, type SwapOutcome } from "../sdk/swap.ts";
@@ -103,6 +107,9 @@ export class MarketMaker {
   readonly #answers = new Map<Hash, { readonly atMs: number; readonly swap: Promise<Swap> }>();
   readonly #readers = new Map<Height, EpochReader>();
   readonly #readAtMs = new WeakMap<EpochReader, number>();
+  /** Why a reader's last attempt failed, until it makes progress again. */
+  readonly #readFailures = new WeakMap<EpochReader, string>();
+  readonly #retryLogger: Logger;
   /** The latest final block that has been read. */
   #newest = { height: Height(0n), timestamp: 0, signer: NO_SIGNER };
   readonly #stopping = new AbortController();
@@ -110,10 +117,11 @@ export class MarketMaker {
   constructor(ports: MarketMakerPorts, settings: Settings) {
     this.#ports = ports;
     this.#settings = settings;
+    this.#retryLogger = withoutRepeats(ports.logger, ports.clock);
     this.#limits = new Limits(settings);
   }
 
-  /** Resumes the swaps that are stored on disk. */
+  /** Resumes the swaps that are stored on disk. Throws `ConfigError` if one of them is on a chain that is not configured. */
   async start(): Promise<void> {
     const { client, records, epochLength, logger } = this.#ports;
     for (const record of await records.all()) this.#add(record).chains[1].sender.recover(record.nonce);
@@ -140,6 +148,25 @@ export class MarketMaker {
   /** Whether the latest known Crema block is recent. If it is not, the time that a swap has left is unknown. */
   get isCurrent(): boolean {
     return Math.abs(this.#ports.clock.wallMs() - this.#newest.timestamp) < BEHIND_MS_MAX;
+  }
+
+  /** What keeps the market maker from quoting or settling, with the causes. */
+  get problems(): readonly string[] {
+    const { chains, clock } = this.#ports;
+    const { timestamp } = this.#newest;
+    const problems = timestamp === 0 ? [] : [...staleCrema(clock.wallMs() - timestamp, BEHIND_MS_MAX)];
+    if (timestamp - clock.wallMs() >= BEHIND_MS_MAX) problems.push("this machine's clock is behind Crema's");
+    for (const reader of this.#readers.values()) {
+      const reason = this.#readFailures.get(reader);
+      if (reason !== undefined) problems.push(`Crema's blocks above ${String(reader.above)} cannot be read: ${reason}`);
+    }
+    for (const chain of chains.values()) {
+      const { name, blockNumber } = chain;
+      if (!chain.isAlive) problems.push(`the endpoint of ${name} has no new block after ${String(blockNumber)}`);
+      if (!chain.hasGas) problems.push(`the account is low on ether on ${name}`);
+      if (!this.isClientReady(chain)) problems.push(`the light client on ${name} is stale, frozen or behind`);
+    }
+    return problems;
   }
 
   /** SWAP-6: whether the chain's light client can settle new swaps, or may still be waiting for a recent handover. */
@@ -336,12 +363,16 @@ export class MarketMaker {
   #add(record: SwapRecord): Entry {
     const { epochLength, chains } = this.#ports;
     const { swap, id } = record;
-    const [from, to] = swap.legs.map((leg) =>
-      expectPresent(
-        [...chains.values()].find(({ chainId, escrow }) => chainId === leg.chainId && escrow === leg.escrow),
-        `chain ${String(leg.chainId)} with escrow ${leg.escrow}, where a swap is open,`,
-      ),
-    );
+    const [from, to] = swap.legs.map((leg) => {
+      const chain = [...chains.values()].find(
+        ({ chainId, escrow }) => chainId === leg.chainId && escrow === leg.escrow,
+      );
+      if (chain !== undefined) return chain;
+      const missing = `chain ${String(leg.chainId)} with the escrow ${leg.escrow}`;
+      throw new ConfigError([
+        `chains: the stored swap ${id} needs ${missing}; keep it listed until its swaps are deleted`,
+      ]);
+    });
     const entry: Entry = {
       ...{ record, legs: [undefined, undefined], isLastLook: false },
       chains: [expectPresent(from, "a chain"), expectPresent(to, "a chain")],
@@ -362,6 +393,7 @@ export class MarketMaker {
     this.#readAtMs.set(reader, this.#ports.clock.monotonicMs());
     reader.onProgress(() => {
       const { height, timestamp, signer, handover } = reader;
+      this.#readFailures.delete(reader);
       if (timestamp >= this.#newest.timestamp) this.#newest = { height, timestamp, signer };
       // Follow the chain into the next epoch.
       if (height === handover && height === this.height) this.#read(handover);
@@ -372,13 +404,14 @@ export class MarketMaker {
   }
 
   async #readOn(reader: EpochReader): Promise<void> {
-    const { clock, logger } = this.#ports;
+    const { clock } = this.#ports;
     const { signal } = this.#stopping;
     while (!signal.aborted && !reader.isWhole) {
       try {
         await reader.read(signal);
       } catch (error) {
-        logger.warn("failed to read namespace 0; retrying", { above: reader.above, error });
+        this.#readFailures.set(reader, messageOf(error));
+        this.#retryLogger.warn("failed to read namespace 0; retrying", { above: reader.above, error });
         await sleep(clock, RETRY_MS_MAX / 10, signal);
       }
     }

@@ -2,10 +2,12 @@ import { readFile } from "node:fs/promises";
 
 import * as z from "zod";
 
+import type { Problems } from "../opstack/problems.ts";
 import { readBoundedText } from "../runtime/boundedBody.ts";
 import { sleep, type Clock } from "../runtime/clock.ts";
+import { reasonOf } from "../runtime/errors.ts";
 import { requestTo } from "../runtime/httpAddress.ts";
-import type { Logger } from "../runtime/logger.ts";
+import { isAborted } from "../runtime/timeLimit.ts";
 import { decimal, PRICE_DECIMALS, type PairConfig } from "./config.ts";
 
 /** Basis points in 100%. */
@@ -33,9 +35,10 @@ export interface PriceFeedOptions {
   readonly source: string | null;
   readonly ageMaxMs: number;
   readonly clock: Clock;
-  readonly logger: Logger;
+  readonly problems: Problems;
 }
 
+const FEED = "the price feed (priceFeed)";
 const POLLS_PER_AGE = 4;
 const POLL_MS_MIN = 100;
 const TIMEOUT_MS = 5_000;
@@ -58,18 +61,25 @@ export class PriceFeed {
     return this.#known.prices[name];
   }
 
+  /** Throws if a pair has no price, for example because nobody updates the feed. */
+  #check(pairs: readonly Pick<PairConfig, "name" | "price">[]): void {
+    const names = pairs.filter((pair) => this.priceOf(pair) === undefined).map(({ name }) => name);
+    if (names.length === 0) return;
+    const time = new Date(this.#known?.time ?? 0).toISOString();
+    throw new Error(`it has no current price for ${names.join(", ")}; its time is ${time}`);
+  }
+
   /** Polls the source until the signal aborts. */
-  async run(signal: AbortSignal): Promise<void> {
-    const { source, ageMaxMs, clock, logger } = this.#options;
+  async run(pairs: readonly Pick<PairConfig, "name" | "price">[], signal: AbortSignal): Promise<void> {
+    const { source, ageMaxMs, clock, problems } = this.#options;
     if (source === null) return;
-    let isFailing = false;
     while (!signal.aborted) {
       try {
         this.#known = feedSchema.parse(JSON.parse(await readSource(source, signal)));
-        isFailing = false;
+        this.#check(pairs);
+        problems.worked(FEED);
       } catch (error) {
-        if (!isFailing) logger.warn("failed to read the price feed; retrying", { error });
-        isFailing = true;
+        if (!isAborted(signal)) problems.failed(FEED, reasonOf(error));
       }
       await sleep(clock, Math.max(POLL_MS_MIN, ageMaxMs / POLLS_PER_AGE), signal);
     }

@@ -1,10 +1,10 @@
 import * as z from "zod";
 
-import { fromHex, isHex, toHex } from "../codec/hex.ts";
+import { equalBytes, fromHex, isHex, toHex } from "../codec/hex.ts";
 import { hashBytes, keccakHash, type Hash } from "../crypto/hash.ts";
 import { swapId, type Swap } from "../sdk/swapContract.ts";
 import { parseSwap, swapToJson } from "../sdk/swapQuote.ts";
-import type { Store } from "../storage/store.ts";
+import { put, type Range, type Store } from "../storage/store.ts";
 
 /** The part of a swap's state that cannot be recovered from the chains. */
 export interface SwapRecord {
@@ -16,6 +16,10 @@ export interface SwapRecord {
   /** Unix time of the quote. */
   readonly quotedAtMs: number;
 }
+
+export const ALL_RECORDS: Range = { start: new Uint8Array(0), end: new Uint8Array(33).fill(0xff) };
+/** About the size of a record. */
+const PROBE_BYTES = 1_024;
 
 const schema = z.object({
   swap: z.unknown().transform(parseSwap),
@@ -51,14 +55,29 @@ export class SwapRecords {
 
   async all(): Promise<readonly SwapRecord[]> {
     const records: SwapRecord[] = [];
-    const end = new Uint8Array(33).fill(0xff);
-    for await (const { key, value } of this.#store.range({ start: new Uint8Array(0), end })) {
-      const { swap, secret, nonce, quotedAtMs } = schema.parse(JSON.parse(new TextDecoder().decode(value)));
-      if (swap === undefined || keccakHash(secret) !== swap.key) {
-        throw new RecordError(`the record of swap ${toHex(key)} is corrupt`);
-      }
-      records.push({ id: swapId(swap), swap, secret, nonce, quotedAtMs });
+    for await (const { key, value } of this.#store.range(ALL_RECORDS)) {
+      const record = decodeRecord(key, value);
+      if (record === undefined) throw new RecordError(`the record of swap ${toHex(key)} is corrupt`);
+      records.push(record);
     }
     return records;
+  }
+
+  /** Rejects if a record could not be stored now. It leaves nothing behind. */
+  async probe(): Promise<void> {
+    const key = new Uint8Array(1);
+    await this.#store.batch([put(key, new Uint8Array(PROBE_BYTES)), { kind: "delete", key }], { sync: true });
+  }
+}
+
+/** Undefined if the value is not the record of the swap that `key` names. */
+export function decodeRecord(key: Uint8Array, value: Uint8Array): SwapRecord | undefined {
+  try {
+    const { swap, secret, nonce, quotedAtMs } = schema.parse(JSON.parse(new TextDecoder().decode(value)));
+    if (swap === undefined || keccakHash(secret) !== swap.key) return undefined;
+    const id = swapId(swap);
+    return equalBytes(hashBytes(id), key) ? { id, swap, secret, nonce, quotedAtMs } : undefined;
+  } catch {
+    return undefined;
   }
 }

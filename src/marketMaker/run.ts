@@ -1,82 +1,162 @@
-import { formatEther, formatUnits, type BaseWallet } from "ethers";
-import fastify, { type FastifyInstance } from "fastify";
+import type { BaseWallet } from "ethers";
 
 import { toHex, fromHex } from "../codec/hex.ts";
 import { ConfigError } from "../config/configTable.ts";
 import { createNativeBls } from "../crypto/blsNative.ts";
-import { createRpc, untilAnswered } from "../opstack/rpc.ts";
-import { leasesOf } from "../opstack/secrets.ts";
-import { addStatusRoutes } from "../opstack/statusRoutes.ts";
+import { Problems, READING_CREMA } from "../opstack/problems.ts";
+import { createRpc } from "../opstack/rpc.ts";
+import { readLeases } from "../opstack/secrets.ts";
+import { onceSynced, untilAnswered, type StartupPorts } from "../opstack/startup.ts";
 import * as HandoverIndex from "../protocol/HandoverIndex.ts";
 import { sleep, systemClock } from "../runtime/clock.ts";
+import { listen } from "../runtime/listen.ts";
 import type { Logger } from "../runtime/logger.ts";
 import { systemRandom } from "../runtime/random.ts";
 import { aborted, isAborted } from "../runtime/timeLimit.ts";
+import { withoutRepeats } from "../runtime/withoutRepeats.ts";
 import { clientFromNetworkFile, readNetworkFile } from "../sdk/networkFile.ts";
-import { openDiskStore } from "../storage/diskStore.ts";
-import { StoreLockedError } from "../storage/store.ts";
+import type { Store } from "../storage/store.ts";
 import type { ChainConfig, MarketMakerConfig } from "./config.ts";
 import { openEscrowChain, type EscrowChain } from "./escrowChain.ts";
+import { RefusalError } from "./limits.ts";
 import { MarketMaker, type Observer } from "./marketMaker.ts";
 import { createMetrics, type Metrics } from "./metrics.ts";
 import { PriceFeed } from "./prices.ts";
 import { SwapRecords } from "./records.ts";
 import { createServer } from "./server.ts";
+import { createStatusServer } from "./status.ts";
+import { openSwapStore, type SwapStore } from "./swapStore.ts";
 
 /** How often each chain is polled for a new block. */
 const POLL_MS = 100;
+const STORE = "writing swap records (dataDir)";
 
-/** Runs a market maker until the signal aborts. Open swaps remain on disk. */
+/**
+ * Runs a market maker until the signal aborts. Open swaps remain on disk. If records were lost, it offers nothing, settles the
+ * swaps that it still knows, and then throws `ConfigError`.
+ */
 export async function runMarketMaker(
   config: MarketMakerConfig,
   wallet: BaseWallet,
   logger: Logger,
   signal: AbortSignal,
 ): Promise<void> {
+  const store = await openSwapStore(config.dataDir, logger);
+  const ended = new AbortController();
+  try {
+    await serve(config, wallet, store, logger, AbortSignal.any([signal, ended.signal]));
+  } finally {
+    ended.abort();
+    await store.close();
+  }
+  if (store.loss !== undefined && !signal.aborted) throw new ConfigError([`dataDir: ${store.loss}`]);
+}
+
+async function serve(
+  config: MarketMakerConfig,
+  wallet: BaseWallet,
+  store: SwapStore,
+  logger: Logger,
+  signal: AbortSignal,
+): Promise<void> {
+  const { pairs } = config;
+  const { loss } = store;
   const clock = systemClock;
+  const problems = new Problems(logger, clock);
+  const startup = { problems, clock, signal };
+  const batch: Store["batch"] = (operations, options) => problems.track(STORE, store.batch(operations, options));
+  const records = new SwapRecords({ ...store, batch });
+  const stored = (await records.all()).length;
+  if (loss !== undefined) {
+    if (stored === 0) return;
+    logger.error("offering no swaps, and stopping once the remaining ones are settled", { reason: loss, stored });
+  }
   const client = await clientFromNetworkFile(config.network, {
     bls: await createNativeBls(),
-    leases: leasesOf(config, HandoverIndex.LISTED),
-  });
-  const store = await openDiskStore(config.dataDir).catch((error: unknown) => {
-    throw error instanceof StoreLockedError ? new ConfigError([`dataDir: ${error.message}`]) : error;
+    leases: readLeases(config, logger)(HandoverIndex.LISTED),
+    onPoll: (failure) => {
+      problems.note(READING_CREMA, failure);
+    },
   });
   const chains = new Map<string, EscrowChain>();
-  for (const chain of config.chains) {
-    const opened = await untilAnswered(logger, signal, () => openChain(chain, config, wallet, logger));
-    if (opened === undefined) return;
-    chains.set(chain.name, opened);
-  }
-  const prices = new PriceFeed({ source: config.priceFeed, ageMaxMs: config.priceAgeMaxMs, clock, logger });
+  const prices = new PriceFeed({ source: config.priceFeed, ageMaxMs: config.priceAgeMaxMs, clock, problems });
   const metrics = createMetrics();
   const maker = new MarketMaker(
     {
-      ...{ client, chains, prices, clock, logger, random: systemRandom, records: new SwapRecords(store) },
+      client,
+      chains,
+      prices,
+      clock,
+      logger,
+      records,
+      random: systemRandom,
       epochLength: BigInt(readNetworkFile(config.network).epochLength),
       account: toHex(fromHex(wallet.address)),
       observer: observerOf(metrics),
     },
     config,
   );
-  await untilAnswered(logger, signal, () => maker.start());
-  const status = statusServer(maker, chains, config, metrics);
+  let hasStarted = false;
+  const status = createStatusServer({
+    chains,
+    pairs,
+    metrics,
+    stored,
+    maker: () => (hasStarted ? maker : undefined),
+    problems: () => (loss === undefined ? problems.all : [loss, ...problems.all]),
+    isHelpless: loss !== undefined,
+  });
   const server = await createServer({
-    ...{ pairs: config.pairs, logger, offer: (request) => maker.offer(request) },
+    pairs,
+    logger: withoutRepeats(logger, clock),
     priceOf: (pair) => prices.priceOf(pair),
+    offer: (request) => {
+      // Each failed attempt to store a swap would cost the gas of an empty transfer, which fills its nonce.
+      if (loss === undefined && !problems.has(STORE)) return maker.offer(request);
+      metrics.refused.inc({ reason: "not-ready" });
+      return Promise.reject(new RefusalError("not-ready", "the market maker cannot store swaps", {}, 1_000));
+    },
   });
   try {
-    const polling = [...chains.values()].map((chain) =>
-      poll(maker, chain, logger.child({ chain: chain.name }), signal),
-    );
-    await status.listen({ host: "127.0.0.1", port: config.statusPort });
-    const address = await server.listen({ host: config.httpHost, port: config.httpPort });
+    // The status is served first, so that it can name a node that is down at boot.
+    await listen(status, {
+      what: "the status server",
+      host: "127.0.0.1",
+      port: config.statusPort,
+      settings: "statusPort",
+    });
+    for (const chain of config.chains) {
+      const chainLogger = withoutRepeats(logger.child({ chain: chain.name }), clock);
+      const opened = await untilAnswered(startup, endpointOf(chain), () =>
+        openChain(chain, config, wallet, chainLogger, startup),
+      );
+      if (opened === undefined) return;
+      chains.set(chain.name, opened);
+    }
+    await untilAnswered(startup, READING_CREMA, () => maker.start());
+    if (isAborted(signal)) return;
+    hasStarted = true;
+    const { httpHost: host, httpPort: port } = config;
+    const address = await listen(server, { what: "the API for takers", host, port, settings: "httpHost, httpPort" });
     logger.info("serving", { address, account: wallet.address });
-    await Promise.all([aborted(signal), prices.run(signal), ...polling]);
+    const work = [
+      prices.run(pairs, signal),
+      problems.watch(STORE, () => records.probe(), signal),
+      ...[...chains.values()].map((chain) => poll(maker, chain, startup)),
+    ];
+    await Promise.race([Promise.all(work), loss === undefined ? aborted(signal) : untilSettled(maker, startup)]);
   } finally {
     maker.stop();
     await Promise.all([server.close(), status.close()]);
-    await store.close();
   }
+}
+
+function endpointOf({ name }: { readonly name: string }): string {
+  return `the endpoint of ${name} (rpcUrl)`;
+}
+
+async function untilSettled(maker: MarketMaker, { clock, signal }: StartupPorts): Promise<void> {
+  while (maker.open.length > 0 && !isAborted(signal)) await sleep(clock, POLL_MS, signal);
 }
 
 async function openChain(
@@ -84,10 +164,13 @@ async function openChain(
   { pairs }: MarketMakerConfig,
   wallet: BaseWallet,
   logger: Logger,
+  startup: StartupPorts,
 ): Promise<EscrowChain> {
   const maxFee = maxFeeGwei / 10n ** 9n;
   const rpc = createRpc({ url: rpcUrl });
-  const chain = await openEscrowChain({ name, rpc, wallet, escrow, maxFee, clock: systemClock, logger });
+  const chain = await onceSynced(rpc, startup, () =>
+    openEscrowChain({ name, rpc, wallet, escrow, maxFee, clock: systemClock, logger }),
+  );
   // The sender needs the account's nonce before it can send approvals.
   await chain.look([]);
   const tokens = pairs.flatMap((pair) => [
@@ -98,18 +181,10 @@ async function openChain(
   return chain;
 }
 
-async function poll(maker: MarketMaker, chain: EscrowChain, logger: Logger, signal: AbortSignal): Promise<void> {
-  let isFailing = false;
+async function poll(maker: MarketMaker, chain: EscrowChain, { problems, clock, signal }: StartupPorts): Promise<void> {
   while (!isAborted(signal)) {
-    try {
-      await maker.look(chain);
-      if (isFailing) logger.info("the chain is reachable again");
-      isFailing = false;
-    } catch (error) {
-      if (!isFailing) logger.warn("failed to read the chain; retrying", { error });
-      isFailing = true;
-    }
-    await sleep(systemClock, POLL_MS, signal);
+    await problems.track(endpointOf(chain), maker.look(chain)).catch(() => undefined);
+    await sleep(clock, POLL_MS, signal);
   }
 }
 
@@ -128,52 +203,4 @@ function observerOf({ offered, refused, ended, failures }: Metrics): Observer {
       failures.inc({ step });
     },
   };
-}
-
-/** Creates the operator's private server for status and metrics. */
-function statusServer(
-  maker: MarketMaker,
-  chains: ReadonlyMap<string, EscrowChain>,
-  { pairs }: MarketMakerConfig,
-  metrics: Metrics,
-): FastifyInstance {
-  const app = fastify({ forceCloseConnections: true });
-  const isReady = (): boolean =>
-    maker.isCurrent &&
-    [...chains.values()].every((chain) => chain.isAlive && chain.hasGas && maker.isClientReady(chain));
-  addStatusRoutes(app, {
-    registry: metrics.registry,
-    isReady,
-    isHelpless: () => false,
-    status: () => {
-      const { open, height } = maker;
-      metrics.open.set(open.length);
-      const accounts = [...chains.values()].map((chain) => {
-        const { name, blockNumber, ether, sender } = chain;
-        metrics.blockNumber.set({ chain: name }, blockNumber);
-        metrics.ether.set({ chain: name }, Number(formatEther(ether)));
-        metrics.pending.set({ chain: name }, sender.pending);
-        const tokens = new Set(pairs.filter(({ getsChain }) => getsChain === name).map(({ getsToken }) => getsToken));
-        const balances = [...tokens].map((token) => {
-          const balance = formatUnits(chain.balanceOf(token), chain.decimalsOf(token));
-          metrics.balance.set({ chain: name, token }, Number(balance));
-          return [token, balance] as const;
-        });
-        const owned: Readonly<Record<string, string>> = Object.fromEntries(balances);
-        return {
-          chain: name,
-          blockNumber,
-          isAlive: chain.isAlive,
-          isClientReady: maker.isClientReady(chain),
-          ether: formatEther(ether),
-          tokens: owned,
-        };
-      });
-      const status = isReady()
-        ? `serving; ${String(open.length)} swaps are open`
-        : "not ready: check isCurrent, and each chain's isAlive, isClientReady and ether";
-      return { status, open: open.length, height: String(height), isCurrent: maker.isCurrent, chains: accounts };
-    },
-  });
-  return app;
 }

@@ -1,17 +1,14 @@
 import * as z from "zod";
 
 import { readBoundedText } from "../runtime/boundedBody.ts";
-import { sleep, systemClock, type Clock } from "../runtime/clock.ts";
+import { systemClock, type Clock } from "../runtime/clock.ts";
+import { reasonOf } from "../runtime/errors.ts";
 import { displayUrl, requestTo, withoutSecrets } from "../runtime/httpAddress.ts";
-import type { Logger } from "../runtime/logger.ts";
-import { isAborted } from "../runtime/timeLimit.ts";
-import { isTransient } from "../sdk/errors.ts";
 import { engineToken } from "./engineToken.ts";
 
 /** Maximum response size. A block with 60 million gas of calldata takes about half of this. */
 export const ANSWER_BYTES_MAX = 32 * 1024 * 1024;
 const TIMEOUT_MS = 5_000;
-const RETRY_MS = 1_000;
 /** A node's message is truncated to this length in errors. */
 const REASON_LENGTH_MAX = 300;
 
@@ -82,25 +79,6 @@ export class RpcResultError extends Error {
   }
 }
 
-/** Retries at startup while a node is unavailable. Returns undefined if the signal aborts first. */
-export async function untilAnswered<T>(
-  logger: Logger,
-  signal: AbortSignal,
-  ask: () => Promise<T>,
-): Promise<T | undefined> {
-  while (!isAborted(signal)) {
-    try {
-      return await ask();
-    } catch (error) {
-      if (isAborted(signal)) break;
-      if (!isRpcError(error) && !isTransient(error)) throw error;
-      logger.warn("a node is not responding yet; retrying", { error });
-      await sleep(systemClock, RETRY_MS, signal);
-    }
-  }
-  return undefined;
-}
-
 /** Calls a method and parses the result. Throws one of the three errors above. */
 export async function callFor<S extends z.ZodType>(
   rpc: Rpc,
@@ -120,10 +98,10 @@ export function isRpcError(error: unknown): error is RpcRefusedError | RpcUnavai
   return error instanceof RpcRefusedError || error instanceof RpcUnavailableError || error instanceof RpcResultError;
 }
 
-const answerSchema = z.union([
-  z.object({ error: z.object({ code: z.number(), message: z.string(), data: z.unknown().optional() }) }),
-  z.object({ result: z.unknown() }),
-]);
+const errorSchema = z.object({
+  error: z.object({ code: z.number(), message: z.string(), data: z.unknown().optional() }),
+});
+const answerSchema = z.union([errorSchema, z.object({ result: z.unknown() })]);
 const answersSchema = z.array(z.intersection(z.object({ id: z.int() }), answerSchema));
 
 /** Maximum number of calls in a batch, the same as in geth. */
@@ -143,7 +121,7 @@ export function createRpc(options: RpcOptions): RpcClient {
     const request = options.fetch ?? globalThis.fetch;
     const response = await request(target.url, { method: "POST", headers: headers(), body, signal });
     const text = await readBoundedText(response, ANSWER_BYTES_MAX);
-    if (text !== undefined && (response.ok || /^[[{]/.test(text))) return text;
+    if (text !== undefined && (response.ok || isJsonRpc(text))) return text;
     const reason = text === undefined ? `more than ${String(ANSWER_BYTES_MAX)} bytes` : text.trim();
     throw new RpcUnavailableError(url, method, clean(`HTTP ${String(response.status)}, ${reason}`, url));
   }
@@ -206,14 +184,11 @@ function parse<S extends z.ZodType>(schema: S, text: string): z.output<S> | unde
   }
 }
 
-function clean(reason: string, url: string): string {
-  return withoutSecrets(reason, url).slice(0, REASON_LENGTH_MAX);
+/** Some nodes send a JSON-RPC error with an HTTP error status. A proxy's own error may be JSON too, but has another shape. */
+function isJsonRpc(text: string): boolean {
+  return parse(z.union([errorSchema, answersSchema.min(1)]), text) !== undefined;
 }
 
-/** The cause of a failed fetch is more useful than its own message. */
-function reasonOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  const { cause } = error;
-  if (!(cause instanceof Error)) return error.message;
-  return cause.message === "" && "code" in cause ? String(cause.code) : cause.message;
+function clean(reason: string, url: string): string {
+  return withoutSecrets(reason, url).slice(0, REASON_LENGTH_MAX);
 }

@@ -1,31 +1,49 @@
-import { readFileSync } from "node:fs";
-
 import { fromHex, isHex } from "../codec/hex.ts";
 import { ConfigError } from "../config/configTable.ts";
 import type { NamespaceId } from "../protocol/scalars.ts";
+import type { Logger } from "../runtime/logger.ts";
+import { readSecretFile, SecretFileError } from "../runtime/secretFile.ts";
 import { leaseWithKey, type ClientLease } from "../sdk/lease.ts";
 
 const SECRET_BYTES = 32;
 
-/** Reads a file with 32 bytes in hexadecimal, with or without `0x`. Throws `ConfigError`. */
-export function readSecret(path: string, what: string): Uint8Array {
-  let text: string;
+/** Reads a key of 32 bytes in hexadecimal, with or without `0x`. Warns if others can read it. Throws `ConfigError`. */
+export function readKey(path: string, setting: string, logger: Logger): Uint8Array {
   try {
-    text = readFileSync(path, "utf8").trim();
+    return parseSecret(readSecretFile(path, { ifExposed: logger }), path, setting);
   } catch (error) {
-    throw new ConfigError([`${what} cannot be read: ${error instanceof Error ? error.message : String(error)}`]);
+    throw error instanceof SecretFileError ? new ConfigError([`${setting}: ${error.message}`]) : error;
   }
+}
+
+/** Reads the secret of the engine port. Others may read this file, because op-geth and op-node need it as well. */
+export function readEngineSecret(path: string): Uint8Array {
+  try {
+    return parseSecret(readSecretFile(path, { ifExposed: "accept" }), path, "engineJwtFile");
+  } catch (error) {
+    if (!(error instanceof SecretFileError)) throw error;
+    if (error.fault !== "missing") throw new ConfigError([`engineJwtFile: ${error.message}`]);
+    // This is not a configuration error, because it may pass by itself.
+    throw new Error(`engineJwtFile: ${path} does not exist; the execution client creates it when it first starts`, {
+      cause: error,
+    });
+  }
+}
+
+function parseSecret(content: string, path: string, setting: string): Uint8Array {
+  const text = content.trim();
   const hex = text.startsWith("0x") ? text : `0x${text}`;
   const bytes = isHex(hex) ? fromHex(hex) : new Uint8Array(0);
-  if (bytes.length !== SECRET_BYTES) throw new ConfigError([`${what} must hold 32 bytes in hexadecimal: ${path}`]);
+  if (bytes.length !== SECRET_BYTES) throw new ConfigError([`${setting} must hold 32 bytes in hexadecimal: ${path}`]);
   return bytes;
 }
 
-/** Loads the configured lease, if any. */
-export function leasesOf(
+/** Loads the key of the configured lease, if any. The namespace may be known only later. */
+export function readLeases(
   { leaseId, leaseKeyFile }: { readonly leaseId: bigint | null; readonly leaseKeyFile: string | null },
-  namespace: NamespaceId,
-): readonly ClientLease[] {
-  if (leaseId === null || leaseKeyFile === null) return [];
-  return [leaseWithKey(leaseId, namespace, readSecret(leaseKeyFile, "leaseKeyFile"))];
+  logger: Logger,
+): (namespace: NamespaceId) => readonly ClientLease[] {
+  if (leaseId === null || leaseKeyFile === null) return () => [];
+  const key = readKey(leaseKeyFile, "leaseKeyFile", logger);
+  return (namespace) => [leaseWithKey(leaseId, namespace, key)];
 }

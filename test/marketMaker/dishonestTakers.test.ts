@@ -5,6 +5,7 @@ import { ZERO_HASH } from "../../src/crypto/hash.ts";
 import type { Confirmation } from "../../src/lightclient/confirmation.ts";
 import { PriceFeed } from "../../src/marketMaker/prices.ts";
 import { Sender } from "../../src/marketMaker/sender.ts";
+import { Problems } from "../../src/opstack/problems.ts";
 import { RpcUnavailableError } from "../../src/opstack/rpc.ts";
 import { Height } from "../../src/protocol/scalars.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
@@ -257,13 +258,17 @@ describe("a market maker during outages", () => {
     [-1_001, undefined],
   ])("ignores stale and future prices (age %i ms)", async (ageMs, expected) => {
     const [clock, control] = [manualClock(), new AbortController()];
-    const fetching = vi.spyOn(globalThis, "fetch").mockImplementation(() => {
-      control.abort();
-      return Promise.resolve(Response.json({ time: new Date(clock.wallMs() - ageMs), prices: { pair: "1" } }));
-    });
-    const feed = new PriceFeed({ source: "http://127.0.0.1/", ageMaxMs: 1_000, clock, logger: silentLogger });
-    await feed.run(control.signal);
+    const fetching = vi
+      .spyOn(globalThis, "fetch")
+      .mockResolvedValue(Response.json({ time: new Date(clock.wallMs() - ageMs), prices: { pair: "1" } }));
+    const problems = new Problems(silentLogger, clock);
+    const feed = new PriceFeed({ source: "http://127.0.0.1/", ageMaxMs: 1_000, clock, problems });
+    const running = feed.run([PAIR], control.signal);
+    await vi.waitUntil(() => clock.timers() > 0);
+    control.abort();
+    await running;
     fetching.mockRestore();
     expect(feed.priceOf(PAIR)).toBe(expected);
+    expect(problems.all).toEqual(expected === undefined ? [expect.stringContaining("no current price for pair")] : []);
   });
 });

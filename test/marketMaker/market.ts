@@ -107,6 +107,7 @@ export async function modelMarket(settings: Partial<typeof SETTINGS> = {}) {
   return {
     ...{ clock, crema, north, south, chains, client, records, run, quote },
     legs: (swap: Swap) => [north.legState(swap, 0), south.legState(swap, 1)],
+    problems: () => maker.problems,
     restart: async (): Promise<void> => {
       maker.stop();
       maker = await start();

@@ -42,6 +42,13 @@ describe("JSON-RPC client", () => {
     expect(refusal).toMatchObject({ code: error.code, reason: error.message, data: error.data });
   });
 
+  it("tells a proxy's error in JSON from a node's", async () => {
+    const proxy = await serve((_, response) => response.writeHead(429).end('{"message":"slow down"}'));
+    await expect(createRpc({ url: proxy }).call("eth_chainId", [])).rejects.toThrow(/HTTP 429, .*slow down/);
+    const node = await serve((_, response) => response.writeHead(400).end('{"error":{"code":3,"message":"reverted"}}'));
+    await expect(createRpc({ url: node }).call("eth_call", [])).rejects.toThrow(RpcRefusedError);
+  });
+
   it("reports an unavailable node without leaking the credentials in its URL", async () => {
     const closed = createRpc({ url: await serve((request) => request.socket.destroy()) });
     const silent = createRpc({ url: await serve(() => undefined) });

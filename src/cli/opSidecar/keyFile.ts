@@ -1,10 +1,10 @@
-import { writeFileSync } from "node:fs";
-
 import { fromHex, isHex, toHex } from "../../codec/hex.ts";
 import { ConfigError } from "../../config/configTable.ts";
 import { ED25519_SEED_BYTES, ed25519KeyOf } from "../../crypto/ed25519.ts";
+import { codeOf, isPathError, messageOf } from "../../runtime/errors.ts";
 import { systemRandom } from "../../runtime/random.ts";
 import { readPasswordFile } from "../../signer/keystore.ts";
+import { writeFileDurably } from "../../storage/durableFile.ts";
 import { nodeFileSystem } from "../../storage/nodeFileSystem.ts";
 
 export interface Key {
@@ -16,11 +16,11 @@ export interface Key {
 export function makeKeyFile(path: string): Uint8Array {
   const seed = systemRandom.bytes(ED25519_SEED_BYTES);
   try {
-    writeFileSync(path, `${toHex(seed)}\n`, { mode: 0o600, flag: "wx" });
+    writeFileDurably(path, `${toHex(seed)}\n`, { mode: 0o600, exclusive: true });
   } catch (error) {
-    if (!(error instanceof Error)) throw error;
-    const isThere = "code" in error && error.code === "EEXIST";
-    throw new ConfigError([isThere ? `${path} exists, and a key is never overwritten` : error.message]);
+    if (!isPathError(error)) throw error;
+    const isThere = codeOf(error) === "EEXIST";
+    throw new ConfigError([isThere ? `${path} exists, and a key is never overwritten` : messageOf(error)]);
   }
   return ed25519KeyOf(seed);
 }

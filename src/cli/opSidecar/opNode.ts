@@ -2,7 +2,7 @@ import * as z from "zod";
 
 import { isHash, toHash, type Hash } from "../../crypto/hash.ts";
 import { parseRollupConfig } from "../../opstack/checks/rollupConfig.ts";
-import { createRpc } from "../../opstack/rpc.ts";
+import { createRpc, RpcRefusedError } from "../../opstack/rpc.ts";
 import { createOpNode, type SyncStatus } from "../../opstack/sidecar/opNode.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
 
@@ -14,7 +14,7 @@ export interface ChainView {
   /** The activation time of each fork, in seconds. */
   readonly forks: Readonly<Record<string, number>>;
   readonly heads: SyncStatus;
-  /** Returns a block's hash, or undefined if op-node cannot provide it. */
+  /** Returns a block's hash, or undefined if op-node does not have it. */
   readonly hashAt: (number: bigint) => Promise<Hash | undefined>;
 }
 
@@ -27,8 +27,14 @@ export async function queryOpNode(url: string): Promise<ChainView> {
     forks: Object.fromEntries(forks),
     heads: await createOpNode(rpc).status(new AbortController().signal),
     hashAt: async (number) => {
-      const output = await rpc.call("optimism_outputAtBlock", [`0x${number.toString(16)}`]).catch(() => undefined);
-      return outputSchema.safeParse(output).data?.blockRef.hash;
+      try {
+        const output = await rpc.call("optimism_outputAtBlock", [`0x${number.toString(16)}`]);
+        return outputSchema.safeParse(output).data?.blockRef.hash;
+      } catch (error) {
+        // Without a response, the owner would be told that a block differs although nobody knows.
+        if (error instanceof RpcRefusedError) return undefined;
+        throw error;
+      }
     },
   };
 }

@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 
 import type { Command } from "commander";
 
@@ -11,6 +11,7 @@ import * as Settings from "../../opstack/chain/settings.ts";
 import { messageOf } from "../../runtime/errors.ts";
 import type { Client } from "../../sdk/client.ts";
 import { clientFromNetworkFile, readNetworkFile } from "../../sdk/networkFile.ts";
+import { writeFileDurably } from "../../storage/durableFile.ts";
 import { addJsonOption, report, type ReportOptions } from "../report.ts";
 import { ask, canAsk, printNotice } from "../terminal.ts";
 import { readKeyFile } from "./keyFile.ts";
@@ -75,7 +76,7 @@ export async function publish(prepared: Draft.Draft, options: PublishOptions): P
   const { serial } = draft.settings;
   const value = { serial, hash: Settings.hashOf(draft.settings), isSigned: draft.signature !== undefined, changes };
   if (options.out !== undefined) {
-    writeFileSync(options.out, Draft.toJson(draft));
+    writeFileDurably(options.out, Draft.toJson(draft));
     const next = value.isSigned ? "submit them with --in and --network" : "sign them with --in and --owner-key";
     report(options, {
       text: `settings ${String(serial)} written to ${options.out}; ${next}`,

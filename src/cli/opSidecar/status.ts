@@ -1,6 +1,7 @@
 import type { Command } from "commander";
 import * as z from "zod";
 
+import { readSidecarStatus } from "../../opstack/statusDocument.ts";
 import { httpUrl } from "../options.ts";
 import { print } from "../terminal.ts";
 
@@ -15,17 +16,8 @@ export function addOpStatus(group: Command): void {
     .option("--url <address>", "the address that op-node uses for the sidecar", httpUrl, "http://127.0.0.1:7300")
     .option("--json", "print everything as JSON")
     .action(async ({ url, json }: { readonly url: string; readonly json?: boolean }) => {
-      const status = await readStatus(url);
+      const status = await readSidecarStatus({ url, fetch, timeoutMs: TIMEOUT_MS }, answer);
       print(json === true ? JSON.stringify(status) : status.status);
       if (!status.isReady) process.exitCode = 1;
     });
-}
-
-async function readStatus(url: string): Promise<z.output<typeof answer>> {
-  try {
-    const response = await fetch(new URL("/status", url), { signal: AbortSignal.timeout(TIMEOUT_MS) });
-    return answer.parse(await response.json());
-  } catch {
-    throw new Error(`cannot reach a sidecar at ${url}`);
-  }
 }

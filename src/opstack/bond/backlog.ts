@@ -71,6 +71,11 @@ export class Backlog {
     return this.#newest;
   }
 
+  /** Whether the reader has caught up with the endpoint. */
+  get isAtTip(): boolean {
+    return this.#isAtTip;
+  }
+
   get first(): Waiting | undefined {
     return this.#blocks[0];
   }

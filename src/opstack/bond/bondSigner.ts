@@ -15,6 +15,7 @@ import { startHeight, readChain, type Start } from "../chain/readChain.ts";
 import { hash, quantity } from "../payload.ts";
 import { callFor, isRpcError, type Rpc } from "../rpc.ts";
 import { createNotifier } from "../notifier.ts";
+import { GRACE_MS, Problems, READING_CREMA } from "../problems.ts";
 import { Backlog, type Refusal, type Waiting } from "./backlog.ts";
 import { encodeCopy, payloadIn } from "./blockData.ts";
 import type { SigningRecord } from "./signingRecord.ts";
@@ -28,6 +29,11 @@ export const DATA_AGE_MAX = BigInt(DATA_BLOCKS_MAX - 16);
 export const COPIES_MAX = 16;
 /** Maximum number of signature checks per Crema block, because anyone can submit thousands of statements. */
 const STATEMENTS_CHECKED_MAX = 64;
+
+/** Names in the status and in the log. */
+export const L2 = "the execution client (l2Url)";
+const CHECKING = "checking L1 origins (l1Url)";
+const SUBMITTING = "submitting statements to Crema";
 
 /** BOND-4: another signer uses the key, or the signing record is out of date. */
 export class KeyInUseError extends Error {
@@ -86,12 +92,19 @@ const l2Block = z.object({ number: quantity, hash, timestamp: quantity });
 export class BondSigner {
   readonly #ports: BondSignerPorts;
   readonly #changed = createNotifier();
+  readonly #problems: Problems;
   #backlog = new Backlog();
   /** The last L1 origin that was found to be canonical. */
   #knownOrigin: Hash | undefined;
 
   constructor(ports: BondSignerPorts) {
     this.#ports = ports;
+    this.#problems = new Problems(ports.logger, ports.clock);
+  }
+
+  /** What is failing, with the causes. */
+  get problems(): readonly string[] {
+    return this.#problems.all;
   }
 
   get backlog(): Backlog {
@@ -104,7 +117,7 @@ export class BondSigner {
       try {
         await this.#follow(signal);
       } catch (error) {
-        await this.#retry(error, signal);
+        await this.#retry(isRpcError(error) ? L2 : READING_CREMA, error, signal);
       }
     }
   }
@@ -126,12 +139,11 @@ export class BondSigner {
   }
 
   /** Waits before another attempt, or throws the error if it is not temporary. */
-  async #retry(error: unknown, signal: AbortSignal): Promise<void> {
-    const { clock, logger } = this.#ports;
+  async #retry(part: string, error: unknown, signal: AbortSignal): Promise<void> {
     if (signal.aborted) return;
     if (!(error instanceof SdkError) && !isRpcError(error)) throw error;
-    logger.warn("the bond signer cannot continue yet; retrying", { error });
-    await sleep(clock, RETRY_MS, signal);
+    this.#problems.failed(part, error);
+    await sleep(this.#ports.clock, RETRY_MS, signal);
   }
 
   /** Starts at the last signed block, whose statement may have been lost, or at the safe head if that is lower. */
@@ -142,6 +154,7 @@ export class BondSigner {
       callFor(l2, l2Block, "eth_getBlockByNumber", [tag, false], { signal });
     const safe = await blockAt("safe");
     const first = number === undefined || number >= safe.number ? safe : await blockAt(`0x${number.toString(16)}`);
+    this.#problems.worked(L2);
     const height = await startHeight(client, chain, first.timestamp, signal);
     logger.info("reading the chain's namespace", { from: height, block: first.number, signed: number });
     return { state: begin({ number: first.number, hash: first.hash }), height };
@@ -153,6 +166,7 @@ export class BondSigner {
       follow: (namespace, options) => this.#watched(client.follow(namespace, options)),
     };
     for await (const step of readChain(watched, chain, start, signal)) {
+      this.#problems.worked(READING_CREMA);
       const { outcome } = step;
       if (outcome?.kind === "settings" && outcome.abandoned !== undefined) {
         // BOND-3: every signer of this chain does the same, even without this record.
@@ -189,14 +203,17 @@ export class BondSigner {
     while (!signal.aborted) {
       const { next } = this.#backlog;
       if (next === undefined || !this.#isEndpointFresh()) {
+        if (this.#backlog.first === undefined) for (const part of [CHECKING, SUBMITTING]) this.#problems.worked(part);
         await this.#changed.wait(signal);
         continue;
       }
       try {
         if (!(await this.#hasOrigin(next, signal))) continue;
+        this.#problems.worked(CHECKING);
         await this.#state(next, signal);
+        this.#problems.worked(SUBMITTING);
       } catch (error) {
-        await this.#retry(error, signal);
+        await this.#retry(isRpcError(error) ? CHECKING : SUBMITTING, error, signal);
       }
     }
   }
@@ -218,6 +235,7 @@ export class BondSigner {
     }
     if (block === null) {
       // Our L1 node lags behind the committee's view of L1.
+      this.#problems.failed(CHECKING, `the node does not have block ${String(l1Origin.number)} yet`, GRACE_MS);
       await this.#changed.wait(signal);
     } else {
       const { first } = this.#backlog;

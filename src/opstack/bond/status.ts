@@ -1,3 +1,4 @@
+import { describeProblems, staleCrema } from "../problems.ts";
 import type { Backlog } from "./backlog.ts";
 import { ENDPOINT_LAG_MS_MAX } from "./bondSigner.ts";
 import type { Metrics } from "./metrics.ts";
@@ -9,16 +10,25 @@ export interface StatusPorts {
   readonly nowMs: number;
 }
 
+function ageMsOf({ backlog, nowMs }: StatusPorts): number {
+  return backlog.newest === undefined ? Infinity : nowMs - Number(backlog.newest.timestamp);
+}
+
+export function isReady(ports: StatusPorts, failing: readonly string[]): boolean {
+  return failing.length === 0 && ports.backlog.refused === undefined && ageMsOf(ports) <= ENDPOINT_LAG_MS_MAX;
+}
+
 /** One sentence about what the signer is doing. */
-export function describe({ backlog, signed, nowMs }: StatusPorts): string {
+export function describe(ports: StatusPorts, failing: readonly string[]): string {
+  const { backlog, signed } = ports;
   const { newest, refused, first, next } = backlog;
   if (refused !== undefined) {
     const why = refused.reason === "l1-origin" ? "its L1 origin was reorged out" : "its entry cannot be read";
     return `Refusing to sign block ${String(refused.number)} and later blocks, because ${why}.`;
   }
-  if (newest === undefined || nowMs - Number(newest.timestamp) > ENDPOINT_LAG_MS_MAX) {
-    return "Waiting for Crema, or still reading the chain's namespace.";
-  }
+  const problems = [...failing, ...(backlog.isAtTip ? staleCrema(ageMsOf(ports), ENDPOINT_LAG_MS_MAX) : [])];
+  if (problems.length > 0) return describeProblems(problems);
+  if (newest === undefined || ageMsOf(ports) > ENDPOINT_LAG_MS_MAX) return "Reading the chain's namespace.";
   if (next !== undefined) return `Signing block ${String(next.number)}.`;
   if (first !== undefined && first.l1Origin.number > newest.l1Number) {
     return `Waiting until L1 block ${String(first.l1Origin.number)}, the L1 origin of block ${String(first.number)}, is final.`;

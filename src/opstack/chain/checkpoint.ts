@@ -1,4 +1,5 @@
-import { readFile, rename, stat, writeFile } from "node:fs/promises";
+import { mkdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
+import { dirname } from "node:path";
 
 import * as z from "zod";
 
@@ -99,8 +100,15 @@ export class Checkpoints {
   async #save(): Promise<void> {
     const text = encode(this.#chain, this.#all);
     const saving = this.#saving.then(async () => {
-      await writeFile(`${this.#file}.new`, text, { mode: 0o600 });
-      await rename(`${this.#file}.new`, this.#file);
+      const [file, temporary] = [this.#file, `${this.#file}.new`];
+      await mkdir(dirname(file), { recursive: true });
+      // Neither name may be blocked by a folder, or by a file of another user.
+      await rm(temporary, { recursive: true, force: true });
+      await writeFile(temporary, text, { mode: 0o600 });
+      await rename(temporary, file).catch(async () => {
+        await rm(file, { recursive: true, force: true });
+        await rename(temporary, file);
+      });
     });
     this.#saving = saving.catch(() => undefined);
     await saving;

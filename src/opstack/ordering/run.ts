@@ -3,31 +3,43 @@ import type { FastifyInstance } from "fastify";
 import { createNativeBls } from "../../crypto/blsNative.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
 import { sleep, systemClock } from "../../runtime/clock.ts";
+import { listen } from "../../runtime/listen.ts";
 import type { Logger } from "../../runtime/logger.ts";
 import { isAborted } from "../../runtime/timeLimit.ts";
+import { withoutRepeats } from "../../runtime/withoutRepeats.ts";
 import { clientFromNetworkFile } from "../../sdk/networkFile.ts";
 import { quantity } from "../payload.ts";
+import { Problems, READING_CREMA } from "../problems.ts";
 import { createProxyServer, PUBLIC_LIMITS } from "../proxy/server.ts";
-import { callFor, createRpc, untilAnswered } from "../rpc.ts";
-import { leasesOf, readSecret } from "../secrets.ts";
+import { callFor, createRpc } from "../rpc.ts";
+import { readEngineSecret, readLeases } from "../secrets.ts";
+import { untilAnswered } from "../startup.ts";
 import type { OrderingConfig } from "./config.ts";
 import { createEngineProxy } from "./engineProxy.ts";
 import { NamespaceReader } from "./namespaceReader.ts";
 import { PENDING_POLL_MS, UserGateway } from "./userGateway.ts";
 
 /** Accepts user transactions until the signal aborts. On a sequencer, it also builds blocks from them. */
-export async function runOrdering(config: OrderingConfig, logger: Logger, signal: AbortSignal): Promise<void> {
-  const { engineUrl, engineJwtFile } = config;
-  const jwtSecret = engineJwtFile === null ? undefined : readSecret(engineJwtFile, "engineJwtFile");
+export async function runOrdering(config: OrderingConfig, log: Logger, signal: AbortSignal): Promise<void> {
+  const { engineUrl, engineJwtFile, host, port } = config;
+  const clock = systemClock;
+  const logger = withoutRepeats(log, clock);
+  const problems = new Problems(log, clock);
+  const leasesFor = readLeases(config, logger);
+  const jwtSecret = engineJwtFile === null ? undefined : readEngineSecret(engineJwtFile);
   const geth = createRpc({ url: config.gethUrl });
-  const chainId = await untilAnswered(logger, signal, () => callFor(geth, quantity, "eth_chainId", [], { signal }));
+  const chainId = await untilAnswered({ problems, clock, signal }, "the execution client (gethUrl)", () =>
+    callFor(geth, quantity, "eth_chainId", [], { signal }),
+  );
   if (chainId === undefined) return;
   const namespace = NamespaceId(chainId);
   const client = await clientFromNetworkFile(config.network, {
     bls: await createNativeBls(),
-    leases: leasesOf(config, namespace),
+    leases: leasesFor(namespace),
+    onPoll: (failure) => {
+      problems.note(READING_CREMA, failure);
+    },
   });
-  const clock = systemClock;
   const servers: FastifyInstance[] = [];
   try {
     if (engineUrl !== null && jwtSecret !== undefined) {
@@ -39,13 +51,18 @@ export async function runOrdering(config: OrderingConfig, logger: Logger, signal
         reader.close();
         done();
       });
-      const address = await server.listen({ host: config.engineHost, port: config.enginePort });
+      const address = await listen(server, {
+        what: "the server for op-node",
+        host: config.engineHost,
+        port: config.enginePort,
+        settings: "engineHost, enginePort",
+      });
       logger.info("serving op-node", { address });
     }
     const gateway = new UserGateway({ geth, client, chainId, clock, logger, answerWhen: config.answerWhen });
     const server = createProxyServer({ node: geth, handler: gateway.handle, logger }, PUBLIC_LIMITS);
     servers.push(server);
-    const address = await server.listen({ host: config.host, port: config.port });
+    const address = await listen(server, { what: "the server for users", host, port, settings: "host, port" });
     logger.info("serving users", { address, chainId });
     while (!isAborted(signal)) {
       await sleep(clock, PENDING_POLL_MS, signal);

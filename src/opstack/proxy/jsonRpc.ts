@@ -130,7 +130,8 @@ function toCallError(error: unknown, method: string, logger: Logger): CallError 
   if (error instanceof RpcRefusedError) return new CallError(error.code, error.reason, error.data);
   const isExpected =
     error instanceof RpcUnavailableError || (error instanceof Error && /^(Timeout|Abort)Error$/.test(error.name));
-  if (!isExpected) logger.error("a call failed", { method, error });
+  if (isExpected) logger.warn("a call failed because a node did not respond", { method, reason: error.message });
+  else logger.error("a call failed", { method, error });
   return isExpected
     ? new CallError(SERVER_ERROR, "the node did not respond in time")
     : new CallError(INTERNAL_ERROR, "internal error");

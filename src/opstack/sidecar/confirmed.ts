@@ -40,6 +40,11 @@ export class Confirmed {
     }
   }
 
+  /** The time of the newest Crema block that was read, in milliseconds. */
+  get cremaMs(): number {
+    return Number(this.#cremaMs);
+  }
+
   get state(): ConfirmedChain {
     return this.#state;
   }

@@ -1,13 +1,13 @@
 import type { Hash } from "../../crypto/hash.ts";
 import { sleep, type Clock } from "../../runtime/clock.ts";
-import type { Logger } from "../../runtime/logger.ts";
 import { isAborted, timeLimit } from "../../runtime/timeLimit.ts";
 import type { BlockEntry, BlockId } from "../chain/entry.ts";
 import { unpack, type Payload } from "../payload.ts";
 import type { Judge } from "./judge.ts";
 import { createNotifier } from "../notifier.ts";
+import type { Problems } from "../problems.ts";
 import type { Confirmed } from "./confirmed.ts";
-import type { OpNode, SyncStatus } from "./opNode.ts";
+import { OP_NODE, type OpNode, type SyncStatus } from "./opNode.ts";
 
 /** Limits on the blocks buffered for op-node. */
 export const HELD_BYTES_MAX = 64 * 1024 * 1024;
@@ -18,13 +18,15 @@ const POLL_MS = 500;
 const OWN_PATIENCE_MS = 5_000;
 /** op-node's queue holds ten blocks. Beyond that, it delays its response. */
 const POSTED_AT_ONCE = 8;
+const CHECKING = "checking confirmed blocks";
+const DELIVERING = "delivering confirmed blocks to op-node";
 
 export interface FeederPorts {
   readonly confirmed: Confirmed;
   readonly judge: Judge;
   readonly opNode: OpNode;
   readonly clock: Clock;
-  readonly logger: Logger;
+  readonly problems: Problems;
   readonly signal: AbortSignal;
   readonly isOwn: (hash: Hash) => boolean;
   /** CHAIN-3: called when a confirmed block turns out to be invalid. */
@@ -127,6 +129,7 @@ export class Feeder {
     const payload = this.#payload(number);
     if (payload === undefined || this.#ports.halted() !== undefined || isAborted(signal)) return;
     const limit = timeLimit(clock, OWN_PATIENCE_MS, signal);
+    // If this fails, the regular delivery sends the block again, and reports the cause.
     await opNode.post(payload, limit.signal).then(this.#ports.posted, () => undefined);
     limit.end();
   }
@@ -172,28 +175,33 @@ export class Feeder {
 
   /** Repeats the check until there is a verdict. */
   async #faultOf(entry: BlockEntry): Promise<string | undefined> {
-    const { judge, signal } = this.#ports;
+    const { judge, signal, problems } = this.#ports;
     const payload = unpack(entry.body);
     if (payload?.hash !== entry.hash) return `the data of confirmed block ${String(entry.number)} cannot be read`;
     while (!isAborted(signal)) {
       const verdict = await judge.judge(payload, signal);
+      if (verdict.kind === "unknown") {
+        if (!isAborted(signal)) problems.failed(CHECKING, `block ${String(entry.number)}: ${verdict.reason}`);
+        continue;
+      }
+      problems.worked(CHECKING);
       if (verdict.kind === "valid") return undefined;
-      if (verdict.kind === "unknown") continue;
       return `confirmed block ${String(entry.number)} is invalid (${verdict.rule}): ${verdict.reason}`;
     }
     return undefined;
   }
 
   async #feed(): Promise<void> {
-    const { opNode, clock, logger, signal } = this.#ports;
+    const { opNode, clock, problems, signal } = this.#ports;
     while (!isAborted(signal)) {
       try {
         this.#status = await opNode.status(signal);
+        problems.worked(OP_NODE);
         this.#compare(this.#status);
         await this.#postMissing(this.#status);
       } catch (error) {
         if (isAborted(signal)) return;
-        if (this.#status !== undefined) logger.warn("op-node is not responding", { error });
+        problems.failed(OP_NODE, error);
         this.#status = undefined;
       }
       const limit = timeLimit(clock, POLL_MS, signal);
@@ -216,10 +224,12 @@ export class Feeder {
   }
 
   async #postMissing({ unsafe }: SyncStatus): Promise<void> {
-    const { opNode, isOwn, clock, logger, signal, posted, halted } = this.#ports;
+    const { opNode, isOwn, clock, problems, signal, posted, halted } = this.#ports;
     for (const number of this.#held.keys()) {
       if (number <= unsafe.number && number <= this.#checked) this.#drop(number);
     }
+    // op-node may have got the block that it refused from L1.
+    if (!this.#held.has(unsafe.number + 1n)) problems.worked(DELIVERING);
     this.#changed.notify();
     for (let number = unsafe.number + 1n; number <= unsafe.number + BigInt(POSTED_AT_ONCE); number++) {
       const held = this.#held.get(number);
@@ -231,8 +241,9 @@ export class Feeder {
       try {
         await opNode.post(payload, signal);
         posted();
+        problems.worked(DELIVERING);
       } catch (error) {
-        if (!isAborted(signal)) logger.warn("op-node did not accept a confirmed block", { number, error });
+        if (!isAborted(signal)) problems.failed(DELIVERING, error);
         return;
       }
     }

@@ -1,6 +1,7 @@
 import type { Hash } from "../../crypto/hash.ts";
 import { signEd25519 } from "../../crypto/ed25519.ts";
 import { sleep, type Clock } from "../../runtime/clock.ts";
+import { messageOf } from "../../runtime/errors.ts";
 import type { Logger } from "../../runtime/logger.ts";
 import { isAborted, timeLimit } from "../../runtime/timeLimit.ts";
 import type { Client } from "../../sdk/client.ts";
@@ -52,6 +53,8 @@ export interface OffersPorts {
   readonly signal: AbortSignal;
   /** Called when Crema rejects a submission. */
   readonly notTaken: () => void;
+  /** Called when an attempt ends without a result, and will be repeated. */
+  readonly heldUp: (cause: string) => void;
   /** Reports the duration of each step, for metrics. */
   readonly took: (step: "check" | "signatures" | "confirmation", ms: number) => void;
 }
@@ -139,12 +142,12 @@ export class Offers {
     if (!confirmed.hasBegun) return "the chain's settings have to name a block to continue from";
     const own = seat();
     if (own === undefined) return "this sidecar is not a checker";
-    if (!confirmed.areSettingsFresh) return this.#pause(signal);
+    if (!confirmed.areSettingsFresh) return this.#pause(signal, "no checker has resubmitted the settings recently");
     const { settings, hash } = inForce;
     const beganMs = clock.monotonicMs();
     const verdict = await judge.judge(payload, signal);
     if (verdict.kind === "invalid") return `${verdict.rule}: ${verdict.reason}`;
-    if (verdict.kind === "unknown") return this.#pause(signal);
+    if (verdict.kind === "unknown") return this.#pause(signal, `it cannot be checked: ${verdict.reason}`);
     took("check", clock.monotonicMs() - beganMs);
 
     const places = distance(own.place, confirmed.state.submitter, settings.checkers.length);
@@ -161,7 +164,7 @@ export class Offers {
     const others = await peers.collect(chain, settings, entry, settings.signatures - 1, signal);
     if (isAborted(signal)) return undefined;
     if (others === undefined) {
-      await this.#pause(signal);
+      await this.#pause(signal, "too few checkers have signed it");
       const isHopeless = clock.wallMs() - offeredMs > REFUSED_MS;
       return isHopeless && !isAborted(signal) ? "the other checkers did not sign it" : undefined;
     }
@@ -177,7 +180,8 @@ export class Offers {
     return undefined;
   }
 
-  async #pause(signal: AbortSignal): Promise<undefined> {
+  async #pause(signal: AbortSignal, cause: string): Promise<undefined> {
+    if (!isAborted(signal)) this.#ports.heldUp(cause);
     await sleep(this.#ports.clock, RETRY_MS, signal);
     return undefined;
   }
@@ -200,7 +204,7 @@ export class Offers {
         }
         logger.warn("Crema did not accept the block; retrying", { error });
         notTaken();
-        await this.#pause(signal);
+        await this.#pause(signal, `Crema did not accept it: ${messageOf(error)}`);
       }
     }
     return undefined;

@@ -5,6 +5,9 @@ import type { BlockId } from "../chain/entry.ts";
 import { hash, type Payload } from "../payload.ts";
 import type { Rpc } from "../rpc.ts";
 
+/** op-node's name in the status and in the log. */
+export const OP_NODE = "op-node (opNodeUrl)";
+
 const blockRef = z.object({
   hash,
   number: z.int().min(0).transform(BigInt),

@@ -4,7 +4,8 @@ import { ED25519_SIGNATURE_BYTES } from "../../crypto/ed25519.ts";
 import { verifyEd25519Native } from "../../crypto/ed25519Native.ts";
 import { sleep, type Clock } from "../../runtime/clock.ts";
 import { readBoundedBytes } from "../../runtime/boundedBody.ts";
-import { requestTo } from "../../runtime/httpAddress.ts";
+import { reasonOf } from "../../runtime/errors.ts";
+import { displayUrl, requestTo, urlBelow, withoutSecrets } from "../../runtime/httpAddress.ts";
 import { isAborted, timeLimit } from "../../runtime/timeLimit.ts";
 import * as Entry from "../chain/entry.ts";
 import { keyOf, type Settings } from "../chain/settings.ts";
@@ -30,8 +31,8 @@ export interface PeersPorts {
   readonly peers: readonly Peer[];
   readonly clock: Clock;
   readonly fetch: typeof fetch;
-  /** Called if a checker does not sign. */
-  readonly refused: (checker: string, reason: string) => void;
+  /** Called if a checker does not sign. `isBroken` means that this is not the checker's own decision. */
+  readonly refused: (checker: string, reason: string, isBroken: boolean) => void;
 }
 
 /** Collects the signatures of other checkers. */
@@ -59,6 +60,12 @@ export class Peers {
       const peer = checker === own ? undefined : this.#ports.peers.find((one) => one.name === name);
       return peer === undefined ? [] : [{ peer, checker }];
     });
+    if (asked.length < count) {
+      for (const [checker, { name }] of settings.checkers.entries()) {
+        const isKnown = checker === own || asked.some((one) => one.checker === checker);
+        if (!isKnown) this.#ports.refused(name, "it has no URL in the setting `peers`", true);
+      }
+    }
     const request = Entry.encode(entry);
     const message = Entry.blockMessage(place, entry, own);
     const control = new AbortController();
@@ -80,6 +87,8 @@ export class Peers {
             signature !== undefined && verifyEd25519Native(key, message, signature);
           if (signature !== undefined && member !== undefined && isValid(keyOf(member))) {
             found.push({ checker, signature });
+          } else if (signature !== undefined) {
+            this.#ports.refused(peer.name, "its signature does not match its key in the settings", true);
           }
           if (found.length === count) end(found);
           else if (found.length + left < count) end(undefined);
@@ -97,10 +106,11 @@ export class Peers {
       try {
         const answer = await this.#request(peer, request, limit.signal);
         if (answer instanceof Uint8Array) return answer;
-        refused(peer.name, answer.reason);
+        refused(peer.name, answer.reason, false);
         if (answer.isFinal) return undefined;
-      } catch {
-        if (!isAborted(signal)) refused(peer.name, "no response");
+      } catch (error) {
+        const why = isAborted(limit.signal) ? "no response" : withoutSecrets(reasonOf(error), peer.url);
+        if (!isAborted(signal)) refused(peer.name, `${displayUrl(peer.url)}: ${why.slice(0, REASON_LENGTH_MAX)}`, true);
       } finally {
         limit.end();
       }
@@ -114,8 +124,8 @@ export class Peers {
     request: Uint8Array,
     signal: AbortSignal,
   ): Promise<Uint8Array | z.output<typeof refusal>> {
-    const target = requestTo(url);
-    const response = await this.#ports.fetch(new URL(ATTEST_PATH, target.url), {
+    const target = requestTo(urlBelow(url, ATTEST_PATH));
+    const response = await this.#ports.fetch(new URL(target.url), {
       method: "POST",
       headers: { "content-type": "application/octet-stream", ...target.headers },
       body: new Uint8Array(request),
@@ -124,9 +134,17 @@ export class Peers {
     });
     const bytes = await readBoundedBytes(response, ANSWER_BYTES_MAX);
     if (response.ok && bytes?.length === ED25519_SIGNATURE_BYTES) return bytes;
-    const parsed = refusal.safeParse(bytes && JSON.parse(new TextDecoder().decode(bytes)));
-    return parsed.success
-      ? parsed.data
-      : { reason: `unexpected response with status ${String(response.status)}`, isFinal: false };
+    const refused = refusalIn(bytes);
+    if (refused === undefined) throw new Error(`unexpected response with status ${String(response.status)}`);
+    return refused;
+  }
+}
+
+/** Undefined if the response comes from something else, such as a proxy. */
+function refusalIn(bytes: Uint8Array | undefined): z.output<typeof refusal> | undefined {
+  try {
+    return refusal.parse(JSON.parse(new TextDecoder().decode(bytes)));
+  } catch {
+    return undefined;
   }
 }

@@ -4,6 +4,7 @@ import type { Random } from "../../runtime/random.ts";
 import { isAborted, timeLimit } from "../../runtime/timeLimit.ts";
 import type { Hash } from "../../crypto/hash.ts";
 import type { Client } from "../../sdk/client.ts";
+import { ProblemError } from "../../sdk/errors.ts";
 import * as Header from "../../protocol/Header.ts";
 import type { BlockCheck, Verdict } from "../checks/blockCheck.ts";
 import { begin, SETTINGS_REPEAT_MS, type Chain } from "../chain/confirmedChain.ts";
@@ -19,6 +20,7 @@ import { Feeder } from "./feeder.ts";
 import { forkDifference, type ForkDifference } from "./forks.ts";
 import type { Metrics } from "./metrics.ts";
 import type { Payload } from "../payload.ts";
+import { GRACE_MS, Problems, READING_CREMA, staleCrema } from "../problems.ts";
 import { Offers, type OfferResult } from "./offers.ts";
 import type { OpNode, SyncStatus } from "./opNode.ts";
 import type { Peers } from "./peers.ts";
@@ -30,6 +32,9 @@ const RETRY_MS = 1_000;
 const REPEAT_TIMEOUT_MS = 30_000;
 /** TURN-3: the sidecar responds to op-node after this time, even if it has not managed to deliver the confirmed block. */
 const DELIVERY_MS = 2_000;
+/** Crema makes at least one block per second. */
+const CREMA_AGE_MS_MAX = 30_000;
+const CONFIRMING = "confirming op-node's block";
 
 /** Everything that a session needs from the process. */
 export interface SessionPorts {
@@ -53,14 +58,12 @@ export interface SessionPorts {
   readonly forks: ReadonlyMap<string, bigint>;
   readonly restartCommand: string | undefined;
   /** Undefined if the sidecar has no data directory. */
-  readonly checkpoints: Checkpoints | undefined;
+  readonly checkpoints: Pick<Checkpoints, "newestNotAbove" | "take" | "clear"> | undefined;
   /** Returns the reason if the sidecar has stopped signing and forwarding blocks. */
   readonly halted: () => string | undefined;
   readonly halt: (reason: string, serial: number) => void;
   /** Called when the owner has published settings with a block to continue from. */
   readonly continued: (serial: number) => void;
-  /** Reports whether Crema is reachable. */
-  readonly setCremaReachable: (isReachable: boolean) => void;
 }
 
 /** Runs a sidecar's components. A new session starts when op-node needs blocks that are no longer in memory. */
@@ -71,6 +74,9 @@ export class Session {
   readonly attester: Attester;
   readonly watchdog: Watchdog;
   readonly #ports: SessionPorts;
+  readonly #problems: Problems;
+  /** What holds up op-node's own block. These problems end when any block is confirmed. */
+  readonly #obstacles: Problems;
   readonly #control = new AbortController();
   readonly #signal: AbortSignal;
   readonly #start: Start & { readonly block?: Hash };
@@ -88,6 +94,9 @@ export class Session {
     const signal = this.#signal;
     const { chain, client, opNode, check, peers, metrics, clock, logger, key, halted } = ports;
     const confirmed = new Confirmed(start.state);
+    const problems = new Problems(logger, clock);
+    this.#problems = problems;
+    this.#obstacles = new Problems(logger, clock);
     const judge = new Judge({
       check,
       clock,
@@ -116,12 +125,21 @@ export class Session {
       notTaken: () => {
         metrics.notTaken.inc();
       },
+      heldUp: (cause) => {
+        this.#obstacles.failed(CONFIRMING, cause, GRACE_MS);
+      },
       took: (step, ms) => {
         metrics.stepSeconds.observe({ step }, ms / 1_000);
       },
     });
     const feederPorts = {
-      ...{ confirmed, judge, opNode, clock, logger, signal, halted },
+      confirmed,
+      judge,
+      opNode,
+      clock,
+      problems,
+      signal,
+      halted,
       isOwn: (hash: Hash) => this.offers.isOwn(hash),
       halt: (reason: string) => {
         this.#halt(reason);
@@ -133,7 +151,13 @@ export class Session {
     this.feeder = new Feeder(feederPorts, status, checked);
     this.attester = new Attester({ chain, confirmed, judge: signingJudge, clock, key: seed, seat, halted });
     this.watchdog = new Watchdog({
-      ...{ opNode, confirmed, clock, logger, signal, halted },
+      opNode,
+      confirmed,
+      clock,
+      logger,
+      problems,
+      signal,
+      halted,
       blockTimeMs: ports.blockTimeMs,
       status: () => this.feeder.status,
       isOffering: () => this.offers.inFlight > 0,
@@ -166,6 +190,18 @@ export class Session {
     this.#ports.halt(reason, this.confirmed.settings?.settings.serial ?? 0);
   }
 
+  /** What is failing, with the causes. */
+  get problems(): readonly string[] {
+    const { isCaughtUp, cremaMs } = this.confirmed;
+    const stale = isCaughtUp ? staleCrema(this.#ports.clock.wallMs() - cremaMs, CREMA_AGE_MS_MAX) : [];
+    return [...this.#problems.all, ...this.#obstacles.all, ...stale];
+  }
+
+  /** Records that another checker did not sign. That is a problem only if no block gets confirmed. */
+  notSigned(checker: string, reason: string): void {
+    this.#obstacles.failed(`getting the signature of ${checker}`, reason, GRACE_MS);
+  }
+
   get forkDifference(): ForkDifference | undefined {
     const settings = this.confirmed.settings?.settings;
     return settings && forkDifference(settings, this.#ports.forks);
@@ -184,6 +220,7 @@ export class Session {
   async commit(payload: Payload): Promise<OfferResult> {
     this.watchdog.heard();
     const offerResult = await this.offers.offer(payload);
+    if (offerResult.kind === "refused") this.#obstacles.failed(CONFIRMING, offerResult.reason, GRACE_MS);
     // If this sidecar cannot get any block confirmed, op-node need not build another one.
     if (offerResult.kind === "refused" && this.seat() !== undefined && this.confirmed.hasBegun) this.watchdog.refused();
     if (offerResult.kind !== "lost") return offerResult;
@@ -217,7 +254,7 @@ export class Session {
   }
 
   async #read(): Promise<void> {
-    const { client, chain, clock, logger, setCremaReachable } = this.#ports;
+    const { client, chain, clock, logger } = this.#ports;
     let start: Start = this.#start;
     const { block } = this.#start;
     // The Crema block at the start height, and whether it was already applied.
@@ -226,16 +263,13 @@ export class Session {
       let before = start.state;
       try {
         for await (const step of readChain(client, chain, start, this.#signal)) {
-          setCremaReachable(true);
+          this.#problems.worked(READING_CREMA);
           const { height } = step.header;
           const hash = Header.hash(step.header);
           const isKnown = height === known?.height;
           if (isKnown && hash !== known?.hash) {
             this.#halt("Crema has resumed from an older block, and confirmed blocks may have changed");
-            await this.#ports.checkpoints?.clear().catch((error: unknown) => {
-              logger.warn("the checkpoints could not be removed", { error });
-            });
-            this.#control.abort();
+            await this.#startOver();
             return;
           }
           if (!isKnown || known?.isTaken === false) this.#take(step);
@@ -250,11 +284,25 @@ export class Session {
         }
       } catch (error) {
         if (isAborted(this.#signal)) return;
-        setCremaReachable(false);
-        logger.warn("failed to read from Crema; retrying", { error });
+        if (error instanceof ProblemError && error.code === "pruned" && known?.isTaken === false) {
+          logger.warn("Crema's nodes no longer have the checkpoint's block; starting from op-node's safe head");
+          await sleep(clock, RETRY_MS, this.#signal);
+          await this.#startOver();
+          return;
+        }
+        this.#problems.failed(READING_CREMA, error);
         await sleep(clock, RETRY_MS, this.#signal);
       }
     }
+  }
+
+  /** Ends the session, so that the next one starts without a checkpoint. */
+  async #startOver(): Promise<void> {
+    const { checkpoints, logger } = this.#ports;
+    await checkpoints?.clear().catch((error: unknown) => {
+      logger.warn("the checkpoints could not be removed", { error });
+    });
+    this.#control.abort();
   }
 
   #take(step: ReadStep): void {
@@ -263,6 +311,7 @@ export class Session {
     const before = this.confirmed.state;
     if (outcome?.kind === "block") {
       const { entry } = outcome;
+      this.#obstacles.allWorked();
       metrics.confirmedHead.set(Number(entry.number));
       metrics.confirmedTimestamp.set(clock.wallMs() / 1_000);
       metrics.payloadBytes.set(entry.body.length);

@@ -1,9 +1,9 @@
-import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import * as z from "zod";
 
 import { NamespaceId } from "../../protocol/scalars.ts";
 import { sleep, systemClock } from "../../runtime/clock.ts";
+import { listen } from "../../runtime/listen.ts";
 import type { Logger } from "../../runtime/logger.ts";
 import { systemRandom } from "../../runtime/random.ts";
 import { isAborted } from "../../runtime/timeLimit.ts";
@@ -17,13 +17,14 @@ import type { Chain } from "../chain/confirmedChain.ts";
 import { createBlockCheck } from "../checks/createBlockCheck.ts";
 import { createOrderCheck } from "../ordering/createOrderCheck.ts";
 import { NamespaceReader } from "../ordering/namespaceReader.ts";
+import { Problems, READING_CREMA } from "../problems.ts";
 import { createRpc } from "../rpc.ts";
-import { leasesOf, readSecret } from "../secrets.ts";
+import { readEngineSecret, readKey, readLeases } from "../secrets.ts";
 import type { Payload } from "../payload.ts";
 import { createConductor, NotConfirmedError } from "./conductor.ts";
 import type { SidecarConfig } from "./config.ts";
 import { createMetrics } from "./metrics.ts";
-import { createOpNode } from "./opNode.ts";
+import { createOpNode, OP_NODE } from "./opNode.ts";
 import { Peers } from "./peers.ts";
 import { createPeerServer } from "./peerServer.ts";
 import { Session, type SessionPorts } from "./session.ts";
@@ -32,12 +33,12 @@ import { describe } from "./status.ts";
 const RETRY_MS = 1_000;
 /** How long another checker's refusal stays in the status. */
 const REFUSAL_AGE_MS = 5_000;
+const STARTING = "starting the sidecar";
 
 const chainConfig = z.looseObject({ l2_chain_id: z.int().positive(), block_time: z.int().positive() });
 
 async function openCheckpoints(dataDir: string | null, chain: Chain, logger: Logger): Promise<Checkpoints | undefined> {
   if (dataDir === null) return undefined;
-  await mkdir(dataDir, { recursive: true });
   const { checkpoints, ignored } = await Checkpoints.open(join(dataDir, "checkpoints"), chain);
   if (ignored !== undefined) logger.info("no checkpoint to continue from", { reason: ignored });
   return checkpoints;
@@ -47,18 +48,22 @@ async function openCheckpoints(dataDir: string | null, chain: Chain, logger: Log
 export async function runSidecar(config: SidecarConfig, log: Logger, signal: AbortSignal): Promise<void> {
   const clock = systemClock;
   const logger = withoutRepeats(log, clock);
-  const seed = config.keyFile === null ? undefined : readSecret(config.keyFile, "keyFile");
-  const jwtSecret = readSecret(config.engineJwtFile, "engineJwtFile");
+  const seed = config.keyFile === null ? undefined : readKey(config.keyFile, "keyFile", logger);
+  const jwtSecret = readEngineSecret(config.engineJwtFile);
+  const leasesFor = readLeases(config, logger);
   const network = readNetworkFile(config.network);
   const metrics = createMetrics();
   const nodeRpc = createRpc({ url: config.opNodeUrl });
   const opNode = createOpNode(nodeRpc);
+  const engine = createRpc({ url: config.engineUrl, jwtSecret });
+  const l1 = createRpc({ url: config.l1Url });
+  const bls = await createNativeBls();
+  const outside = new Problems(log, clock);
 
   let session: Session | undefined;
   /** Why the sidecar has stopped, and the serial number of the settings at that time. */
   let stop: { readonly reason: string; readonly serial: number } | undefined;
   let checked = 0n;
-  let isCremaReachable = true;
   let refusal: { readonly text: string; readonly atMs: number } | undefined;
 
   const halted = (): string | undefined => stop?.reason;
@@ -79,12 +84,15 @@ export async function runSidecar(config: SidecarConfig, log: Logger, signal: Abo
     peers: config.peers ?? [],
     clock,
     fetch,
-    refused: (checker, reason) => {
+    refused: (checker, reason, isBroken) => {
       metrics.refusals.inc({ checker });
       refusal = { text: `${checker}: ${reason}`, atMs: clock.monotonicMs() };
-      logger.debug("a checker did not sign", { checker, reason });
+      session?.notSigned(checker, reason);
+      if (isBroken) logger.warn(`the checker ${checker} cannot be asked for signatures`, { reason });
+      else logger.debug("a checker did not sign", { checker, reason });
     },
   });
+  const problems = (): readonly string[] => [...new Set([...outside.all, ...(session?.problems ?? [])])];
   const status = () => {
     const confirmed = session?.confirmed;
     const node = session?.feeder.status;
@@ -100,7 +108,7 @@ export async function runSidecar(config: SidecarConfig, log: Logger, signal: Abo
     return {
       status: describe({
         confirmed,
-        isCremaReachable,
+        problems: problems(),
         hasUnconfirmedHead,
         opNode: node,
         halted: halted(),
@@ -111,11 +119,16 @@ export async function runSidecar(config: SidecarConfig, log: Logger, signal: Abo
       }),
       head: confirmed && { number: String(confirmed.head.number), hash: confirmed.head.hash },
       isReady: isReady(),
+      problems: problems(),
     };
   };
   const mayStart = (): boolean =>
     stop === undefined && session?.confirmed.isCaughtUp === true && session.confirmed.settings !== undefined;
-  const isReady = (): boolean => mayStart() && isCremaReachable && session?.feeder.hasUnconfirmedHead === false;
+  const isReady = (): boolean => {
+    if (session === undefined || !mayStart() || !session.confirmed.hasBegun) return false;
+    const lacksSeat = config.sequencer && session.seat() === undefined;
+    return !lacksSeat && !session.feeder.hasUnconfirmedHead && problems().length === 0;
+  };
 
   async function commit(payload: Payload): Promise<void> {
     const present = session;
@@ -142,24 +155,27 @@ export async function runSidecar(config: SidecarConfig, log: Logger, signal: Abo
       session?.attester.attest(request, AbortSignal.any([left, signal])) ??
       Promise.resolve({ kind: "refused", reason: "this sidecar is not ready yet", isFinal: false }),
   });
-  const forOpNode = await conductor.listen({ host: config.rpcHost, port: config.rpcPort });
-  const forCheckers = await peerServer.listen({ host: config.peerHost, port: config.peerPort });
-  logger.info("serving", { opNode: forOpNode, checkers: forCheckers });
 
-  const bls = await createNativeBls();
-
-  while (!isAborted(signal)) {
+  async function runSession(): Promise<void> {
     let reader: NamespaceReader | undefined;
+    let part = OP_NODE;
     try {
       const rollup = await nodeRpc.call("optimism_rollupConfig", [], { signal });
       const { l2_chain_id: chainId, block_time: blockTime } = chainConfig.parse(rollup);
       const at = await opNode.status(signal);
+      outside.worked(OP_NODE);
+      part = STARTING;
       const namespace = NamespaceId(BigInt(chainId));
-      const client = await clientFromNetworkFile(config.network, { bls, leases: leasesOf(config, namespace) });
-      const engine = createRpc({ url: config.engineUrl, jwtSecret });
+      const client = await clientFromNetworkFile(config.network, {
+        bls,
+        leases: leasesFor(namespace),
+        onPoll: (failure) => {
+          outside.note(READING_CREMA, failure);
+        },
+      });
       const check = createBlockCheck({
         engine,
-        l1: createRpc({ url: config.l1Url }),
+        l1,
         rollup,
         confirmations: config.l1Confirmations,
         clock,
@@ -202,20 +218,42 @@ export async function runSidecar(config: SidecarConfig, log: Logger, signal: Abo
           metrics.halted.set(0);
           logger.info("the owner has named the block to continue from", { serial });
         },
-        setCremaReachable: (isReachable) => {
-          isCremaReachable = isReachable;
-        },
       };
+      outside.worked(STARTING);
+      part = READING_CREMA;
       session = await Session.begin(ports, at, checked, signal);
+      outside.worked(READING_CREMA);
+      part = STARTING;
       await session.run();
       checked = session.feeder.checked;
     } catch (error) {
-      if (isAborted(signal)) break;
-      logger.warn("the sidecar cannot start yet; retrying", { error });
+      if (!isAborted(signal)) outside.failed(part, error);
       await sleep(clock, RETRY_MS, signal);
     }
     reader?.close();
     session = undefined;
   }
-  await Promise.all([conductor.close(), peerServer.close()]);
+
+  try {
+    const { rpcHost, rpcPort, peerHost, peerPort } = config;
+    const forOpNode = await listen(conductor, {
+      what: "the server for op-node",
+      host: rpcHost,
+      port: rpcPort,
+      settings: "rpcHost, rpcPort",
+    });
+    const forCheckers = await listen(peerServer, {
+      what: "the server for other checkers",
+      host: peerHost,
+      port: peerPort,
+      settings: "peerHost, peerPort",
+    });
+    logger.info("serving", { opNode: forOpNode, checkers: forCheckers });
+    // Both are asked only when there is a block to check.
+    void outside.watch("the execution client (engineUrl)", () => engine.call("eth_chainId", [], { signal }), signal);
+    void outside.watch("L1 (l1Url)", () => l1.call("eth_blockNumber", [], { signal }), signal);
+    while (!isAborted(signal)) await runSession();
+  } finally {
+    await Promise.all([conductor.close(), peerServer.close()]);
+  }
 }

@@ -1,3 +1,4 @@
+import { describeProblems } from "../problems.ts";
 import type { Confirmed } from "./confirmed.ts";
 import type { SyncStatus } from "./opNode.ts";
 
@@ -11,26 +12,18 @@ export interface StatusPorts {
   readonly halted: string | undefined;
   /** The last reason why another checker did not sign. */
   readonly refusal: string | undefined;
-  /** Whether Crema has responded recently. */
-  readonly isCremaReachable: boolean;
+  /** What is failing, with the causes. */
+  readonly problems: readonly string[];
 }
 
 /** One sentence about what the sidecar is doing. */
 export function describe(ports: StatusPorts): string {
-  const {
-    confirmed,
-    opNode,
-    isChecker,
-    isSequencer,
-    isOffering,
-    hasUnconfirmedHead,
-    halted,
-    refusal,
-    isCremaReachable,
-  } = ports;
+  const { confirmed, opNode, isChecker, isSequencer, isOffering, hasUnconfirmedHead, halted, refusal, problems } =
+    ports;
   if (halted !== undefined) return `Halted because ${halted}. See "crema op-sidecar restart".`;
-  if (!isCremaReachable) return "Waiting for Crema: no endpoint is responding.";
-  if (confirmed === undefined) return "Waiting for op-node to report the chain's head.";
+  if (problems.length > 0) return describeProblems(problems);
+  if (confirmed === undefined || opNode === undefined)
+    return "Starting: asking op-node and Crema where the chain stands.";
   const head = String(confirmed.head.number);
   if (!confirmed.isCaughtUp) return `Reading the chain's namespace, currently at block ${head}.`;
   if (confirmed.settings === undefined) {
@@ -39,7 +32,6 @@ export function describe(ports: StatusPorts): string {
   if (!confirmed.hasBegun) {
     return `Waiting for settings that name a block to continue from: block ${head} was never confirmed.`;
   }
-  if (opNode === undefined) return "Waiting for op-node, which is not responding.";
   if (hasUnconfirmedHead) {
     return `op-node's newest block ${String(opNode.unsafe.number)} is not confirmed: rewind its execution client to ${head}.`;
   }

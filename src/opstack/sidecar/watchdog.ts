@@ -4,6 +4,7 @@ import type { Hash } from "../../crypto/hash.ts";
 import { sleep, type Clock } from "../../runtime/clock.ts";
 import type { Logger } from "../../runtime/logger.ts";
 import { isAborted } from "../../runtime/timeLimit.ts";
+import { GRACE_MS, type Problems } from "../problems.ts";
 import type { Confirmed } from "./confirmed.ts";
 import type { OpNode, SyncStatus } from "./opNode.ts";
 
@@ -13,12 +14,14 @@ export const SILENCE_MS = 3_000;
 /** `admin_stopSequencer` can hang until op-node is restarted, which takes some time. */
 const RESTART_PAUSE_MS = 60_000;
 const COMMAND_TIMEOUT_MS = 60_000;
+const CONTROLLING = "starting or stopping op-node's sequencer";
 
 export interface WatchdogPorts {
   readonly opNode: OpNode;
   readonly confirmed: Confirmed;
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly problems: Problems;
   readonly signal: AbortSignal;
   readonly blockTimeMs: number;
   readonly status: () => SyncStatus | undefined;
@@ -55,12 +58,14 @@ export class Watchdog {
   }
 
   async run(): Promise<void> {
-    const { clock, signal, logger } = this.#ports;
+    const { clock, signal, problems } = this.#ports;
     while (!isAborted(signal)) {
       try {
         await this.#poll();
+        problems.worked(CONTROLLING);
       } catch (error) {
-        if (!isAborted(signal)) logger.debug("the sequencer could not be started or stopped", { error });
+        // A start fails whenever a block arrives at the same moment.
+        if (!isAborted(signal)) problems.failed(CONTROLLING, error, GRACE_MS);
       }
       await sleep(clock, POLL_MS, signal);
     }

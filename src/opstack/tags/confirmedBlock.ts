@@ -1,18 +1,19 @@
 import * as z from "zod";
 
-import { readBoundedText } from "../../runtime/boundedBody.ts";
 import type { Clock } from "../../runtime/clock.ts";
-import { requestTo } from "../../runtime/httpAddress.ts";
 import type { BlockId } from "../chain/entry.ts";
 import { hash } from "../payload.ts";
+import { GRACE_MS, type Problems } from "../problems.ts";
 import { CallError, SERVER_ERROR } from "../proxy/jsonRpc.ts";
 import { callFor, type Rpc } from "../rpc.ts";
+import { readSidecarStatus } from "../statusDocument.ts";
 
 export interface ConfirmedBlockPorts {
   readonly geth: Rpc;
   readonly sidecarUrl: string;
   readonly fetch: typeof globalThis.fetch;
   readonly clock: Clock;
+  readonly problems: Problems;
 }
 
 /** Minimum interval between requests to the sidecar. */
@@ -20,16 +21,20 @@ const AGE_MAX_MS = 200;
 /** How long the last known block is used while the sidecar does not respond, or op-geth is behind. */
 const STALE_MS = 30_000;
 const TIMEOUT_MS = 2_000;
-const ANSWER_BYTES_MAX = 64 * 1024;
+const SIDECAR = "the sidecar (sidecarUrl)";
+const GETH = "the execution client (gethUrl)";
 
 const statusSchema = z.looseObject({
-  head: z.object({
-    number: z
-      .string()
-      .regex(/^\d{1,20}$/)
-      .transform(BigInt),
-    hash,
-  }),
+  status: z.string().default(""),
+  head: z
+    .object({
+      number: z
+        .string()
+        .regex(/^\d{1,20}$/)
+        .transform(BigInt),
+      hash,
+    })
+    .optional(),
 });
 const blockSchema = z.looseObject({ hash }).nullable();
 
@@ -49,25 +54,37 @@ export class ConfirmedBlock {
     const nowMs = this.#ports.clock.monotonicMs();
     if (this.#pending === undefined && nowMs - this.#askedMs > AGE_MAX_MS) {
       this.#askedMs = nowMs;
-      this.#pending = this.#ask()
-        .catch(() => undefined)
-        .finally(() => (this.#pending = undefined));
+      this.#pending = this.#ask().finally(() => (this.#pending = undefined));
     }
     await this.#pending;
     if (this.#known !== undefined && nowMs - this.#known.atMs < STALE_MS) return this.#known.block;
     throw new CallError(SERVER_ERROR, "the confirmed block is currently unknown");
   }
 
+  /** Never rejects. After a failure, the previous block is used. */
   async #ask(): Promise<void> {
-    const { geth, sidecarUrl, fetch, clock } = this.#ports;
-    const { url, headers } = requestTo(sidecarUrl);
-    const response = await fetch(new URL("/status", url), { headers, signal: AbortSignal.timeout(TIMEOUT_MS) });
-    const text = await readBoundedText(response, ANSWER_BYTES_MAX);
-    const { head } = statusSchema.parse(JSON.parse(text ?? ""));
-    const params = [`0x${head.number.toString(16)}`, false];
-    const own = await callFor(geth, blockSchema, "eth_getBlockByNumber", params, { timeoutMs: TIMEOUT_MS });
-    // While op-geth is behind, the previous block is used.
-    if (own?.hash !== head.hash) return;
-    this.#known = { block: { number: head.number, hash: head.hash }, atMs: clock.monotonicMs() };
+    const { geth, clock, problems } = this.#ports;
+    const head = await problems.track(SIDECAR, this.#sidecarHead()).catch(() => undefined);
+    if (head === undefined) return;
+    try {
+      const params = [`0x${head.number.toString(16)}`, false];
+      const own = await callFor(geth, blockSchema, "eth_getBlockByNumber", params, { timeoutMs: TIMEOUT_MS });
+      if (own?.hash !== head.hash) {
+        // op-geth gets each block a moment after the sidecar.
+        problems.failed(GETH, `it does not have the confirmed block ${String(head.number)}`, GRACE_MS);
+        return;
+      }
+      problems.worked(GETH);
+      this.#known = { block: head, atMs: clock.monotonicMs() };
+    } catch (error) {
+      problems.failed(GETH, error);
+    }
+  }
+
+  async #sidecarHead(): Promise<BlockId> {
+    const { sidecarUrl: url, fetch } = this.#ports;
+    const { head, status } = await readSidecarStatus({ url, fetch, timeoutMs: TIMEOUT_MS }, statusSchema);
+    if (head === undefined) throw new Error(`it does not know the confirmed block yet. ${status}`);
+    return head;
   }
 }

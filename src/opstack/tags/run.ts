@@ -1,6 +1,9 @@
 import { systemClock } from "../../runtime/clock.ts";
+import { listen } from "../../runtime/listen.ts";
 import type { Logger } from "../../runtime/logger.ts";
 import { aborted } from "../../runtime/timeLimit.ts";
+import { withoutRepeats } from "../../runtime/withoutRepeats.ts";
+import { Problems } from "../problems.ts";
 import { createProxyServer, PUBLIC_LIMITS } from "../proxy/server.ts";
 import { createRpc } from "../rpc.ts";
 import type { TagsConfig } from "./config.ts";
@@ -8,13 +11,19 @@ import { ConfirmedBlock } from "./confirmedBlock.ts";
 import { createTagsHandler } from "./tagsHandler.ts";
 
 /** Serves op-geth's interface, with certain block tags replaced by the confirmed block, until the signal aborts. */
-export async function runTags(config: TagsConfig, logger: Logger, signal: AbortSignal): Promise<void> {
+export async function runTags(config: TagsConfig, log: Logger, signal: AbortSignal): Promise<void> {
+  const { host, port, sidecarUrl } = config;
+  const clock = systemClock;
+  const logger = withoutRepeats(log, clock);
   const node = createRpc({ url: config.gethUrl });
-  const confirmed = new ConfirmedBlock({ geth: node, sidecarUrl: config.sidecarUrl, fetch, clock: systemClock });
+  const confirmed = new ConfirmedBlock({ geth: node, sidecarUrl, fetch, clock, problems: new Problems(log, clock) });
   const handler = createTagsHandler(confirmed, new Set(config.tags));
   const server = createProxyServer({ node, handler, logger }, PUBLIC_LIMITS);
-  const address = await server.listen({ host: config.host, port: config.port });
-  logger.info("serving", { address, tags: config.tags.join(",") });
-  await aborted(signal);
-  await server.close();
+  try {
+    const address = await listen(server, { what: "the server for users", host, port, settings: "host, port" });
+    logger.info("serving", { address, tags: config.tags.join(",") });
+    await aborted(signal);
+  } finally {
+    await server.close();
+  }
 }

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 
 import { Backlog } from "../../../src/opstack/bond/backlog.ts";
 import { createMetrics } from "../../../src/opstack/bond/metrics.ts";
-import { describe as sentenceOf, measure } from "../../../src/opstack/bond/status.ts";
+import { describe as sentenceOf, isReady, measure } from "../../../src/opstack/bond/status.ts";
 import * as Entry from "../../../src/opstack/chain/entry.ts";
 import type { ReadStep } from "../../../src/opstack/chain/readChain.ts";
 import { cremaBlock } from "../../rollup/toyRollup.ts";
@@ -20,7 +20,7 @@ describe("the bond signer's status", () => {
   const nothing = { number: undefined, hash: undefined };
 
   it.each([
-    ["before it has read anything", () => undefined, "Waiting for Crema, or still reading the chain's namespace."],
+    ["before it has read anything", () => undefined, "Reading the chain's namespace."],
     ["while it is signing", (backlog: Backlog) => backlog.take(stepAt(L1), () => true), "Signing block 7."],
     [
       "while L1 is behind",
@@ -38,7 +38,17 @@ describe("the bond signer's status", () => {
   ])("%s", (_title, happen, sentence) => {
     const backlog = new Backlog();
     happen(backlog);
-    expect(sentenceOf({ backlog, signed: nothing, nowMs: 0 })).toBe(sentence);
+    expect(sentenceOf({ backlog, signed: nothing, nowMs: 0 }, [])).toBe(sentence);
+  });
+
+  it("is not ready, and says why, if a service fails or Crema's newest block is old", () => {
+    const backlog = new Backlog();
+    backlog.take(stepAt(L1), () => true);
+    const now = { backlog, signed: nothing, nowMs: 0 };
+    const later = { ...now, nowMs: 61_000 };
+    expect([isReady(now, []), isReady(now, ["L1 is failing"]), isReady(later, [])]).toEqual([true, false, false]);
+    expect(sentenceOf(now, ["L1 is failing"])).toBe("Not ready, because L1 is failing.");
+    expect(sentenceOf(later, [])).toMatch(/61 seconds old: Crema has stalled, .* clock/);
   });
 
   it("reports how long the oldest block has been waiting", async () => {

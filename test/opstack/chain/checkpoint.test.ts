@@ -1,4 +1,4 @@
-import { mkdtemp, readFile, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, readFile, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
@@ -41,6 +41,14 @@ describe("reader checkpoints", () => {
       ...{ height: 1_100n, block: Header.hash(at(1_100)), state: stateAt(99n) },
     });
     expect(again.checkpoints.newestNotAbove(98n)).toBeUndefined();
+  });
+
+  it("replace whatever is in the way, and create their folder", async () => {
+    for (const name of [file, `${file}.new`]) await mkdir(join(name, "a folder"), { recursive: true });
+    for (const path of [file, join(`${file}-missing`, "checkpoints")]) {
+      await follow((await Checkpoints.open(path, CHAIN)).checkpoints, 99, 100);
+      expect((await Checkpoints.open(path, CHAIN)).checkpoints.newestNotAbove(99n)).toBeDefined();
+    }
   });
 
   it("are limited to the maximum, keeping the newest", async () => {

@@ -30,7 +30,7 @@ import { termsOf } from "../../../src/opstack/ordering/terms.ts";
 import { readUserTransaction } from "../../../src/opstack/ordering/userTransaction.ts";
 import { parsePayload } from "../../../src/opstack/payload.ts";
 import { createRpc } from "../../../src/opstack/rpc.ts";
-import { readSecret } from "../../../src/opstack/secrets.ts";
+import { readEngineSecret } from "../../../src/opstack/secrets.ts";
 import { expectPresent } from "../../../src/runtime/assert.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
 import { seededRandom } from "../../support/seededRandom.ts";
@@ -109,7 +109,7 @@ async function run(): Promise<object> {
   writeFileSync(set.genesisFile, JSON.stringify(genesisFile({ ...spec, funded: users.map(({ address }) => address) })));
   await set.reset();
   await set.services.geth.start();
-  const geth = createRpc({ url: set.engineUrl, jwtSecret: readSecret(set.jwtFile, "the secret") });
+  const geth = createRpc({ url: set.engineUrl, jwtSecret: readEngineSecret(set.jwtFile) });
   const { hash: genesis } = z
     .object({ hash: z.string() })
     .parse(await geth.call("eth_getBlockByNumber", ["0x0", false]));

@@ -13,7 +13,7 @@ import { createOrderCheck } from "../../../src/opstack/ordering/createOrderCheck
 import { NamespaceReader } from "../../../src/opstack/ordering/namespaceReader.ts";
 import { unpack } from "../../../src/opstack/payload.ts";
 import { createRpc } from "../../../src/opstack/rpc.ts";
-import { readSecret } from "../../../src/opstack/secrets.ts";
+import { readEngineSecret } from "../../../src/opstack/secrets.ts";
 import { toHash } from "../../../src/crypto/hash.ts";
 import { GENESIS_HEIGHT, NamespaceId } from "../../../src/protocol/scalars.ts";
 import { systemClock } from "../../../src/runtime/clock.ts";
@@ -75,7 +75,7 @@ export async function checkBlocks(stage: Stage, from: bigint, to: bigint): Promi
   const client = await network.client(0);
   const namespace = NamespaceId(BigInt(chain.spec.chainId));
   const set = chain.sets.at(-1)!;
-  const engine = createRpc({ url: set.engineUrl, jwtSecret: readSecret(set.jwtFile, "the secret") });
+  const engine = createRpc({ url: set.engineUrl, jwtSecret: readEngineSecret(set.jwtFile) });
   const reader = new NamespaceReader({ client, namespace, rpc: engine, clock: systemClock, logger: silentLogger });
   const rollup: unknown = JSON.parse(readFileSync(set.rollupFile, "utf8"));
   const check = createOrderCheck({ engine, reader, rollup });

@@ -5,6 +5,7 @@ import { ZERO_HASH } from "../../../src/crypto/hash.ts";
 import { begin } from "../../../src/opstack/chain/confirmedChain.ts";
 import type { BlockEntry } from "../../../src/opstack/chain/entry.ts";
 import { pack, type Payload } from "../../../src/opstack/payload.ts";
+import { Problems } from "../../../src/opstack/problems.ts";
 import { Confirmed } from "../../../src/opstack/sidecar/confirmed.ts";
 import { Feeder, HELD_BYTES_MAX } from "../../../src/opstack/sidecar/feeder.ts";
 import { Judge } from "../../../src/opstack/sidecar/judge.ts";
@@ -37,7 +38,7 @@ test("blocks that did not fit in the buffer are read again when op-node needs th
   const nothing = (): undefined => undefined;
   const feeder = new Feeder(
     {
-      ...{ confirmed, judge, opNode, clock, signal, logger: silentLogger },
+      ...{ confirmed, judge, opNode, clock, signal, problems: new Problems(silentLogger, clock) },
       ...{ isOwn: () => false, halt: nothing, halted: nothing, posted: nothing },
     },
     await opNode.status(),

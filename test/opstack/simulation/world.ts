@@ -23,6 +23,8 @@ import { genesisOf, OpNodeDouble, transfer } from "./opNode.ts";
 const BLOCK_TIME_MS = 1_000;
 const ORIGIN_MS = 1_800_000_000_000;
 const CREMA_LATENCY_MS = 30;
+/** Every checker is behind a proxy. */
+const PEER_PREFIX = "/sidecar";
 const PEER_LATENCY_MS = 10;
 const STANDBY_DELAY_MS = 250;
 const RETRY_MS = 1_000;
@@ -73,6 +75,7 @@ export class NodeSet {
   clock: ProcessClock;
   session: Session | undefined;
   isCut = false;
+  checkpoints: SessionPorts["checkpoints"];
   stop: { readonly reason: string; readonly serial: number } | undefined;
   readonly #world: World;
   readonly #options: SetOptions;
@@ -116,10 +119,12 @@ export class NodeSet {
       check: this.execution,
       orderCheck: { check: () => Promise.resolve({ kind: "valid" }) },
       peers: new Peers({
-        peers: world.sets.filter((one) => one !== this).map(({ name }) => ({ name, url: `http://${name}` })),
+        peers: world.sets
+          .filter((one) => one !== this)
+          .map(({ name }) => ({ name, url: `http://${name}${PEER_PREFIX}` })),
         clock,
         fetch: (input, init) => world.request(this, input as URL, init),
-        refused: () => undefined,
+        refused: (checker, reason) => this.session?.notSigned(checker, reason),
       }),
       metrics: createMetrics(),
       clock,
@@ -131,7 +136,7 @@ export class NodeSet {
       blockTimeMs: BLOCK_TIME_MS,
       forks: new Map(),
       restartCommand: undefined,
-      checkpoints: undefined,
+      checkpoints: this.checkpoints,
       halted: () => this.stop?.reason,
       halt: (reason, serial) => {
         this.stop ??= { reason, serial };
@@ -139,7 +144,6 @@ export class NodeSet {
       continued: (serial) => {
         if (this.stop !== undefined && serial > this.stop.serial) this.stop = undefined;
       },
-      setCremaReachable: () => undefined,
     };
     let checked = 0n;
     while (!signal.aborted) {
@@ -226,7 +230,7 @@ export class World {
   async request(from: NodeSet, url: URL, init: RequestInit | undefined): Promise<Response> {
     const to = this.sets.find(({ name }) => name === url.hostname);
     await sleep(from.clock, PEER_LATENCY_MS);
-    if (to?.session === undefined || to.isCut || from.isCut || url.pathname !== ATTEST_PATH)
+    if (to?.session === undefined || to.isCut || from.isCut || url.pathname !== `${PEER_PREFIX}${ATTEST_PATH}`)
       throw new Error("no answer");
     const request = new Uint8Array(init?.body as Uint8Array<ArrayBuffer>);
     const answer = to.attest?.(request) ?? (await to.session.attester.attest(request, new AbortController().signal));

@@ -1,11 +1,13 @@
 import { describe, expect, it } from "vitest";
 
 import { toHash } from "../../../src/crypto/hash.ts";
+import { Problems } from "../../../src/opstack/problems.ts";
 import { CallError } from "../../../src/opstack/proxy/jsonRpc.ts";
 import { withoutTags, type BlockTag } from "../../../src/opstack/tags/blockTags.ts";
 import { ConfirmedBlock } from "../../../src/opstack/tags/confirmedBlock.ts";
 import { createTagsHandler } from "../../../src/opstack/tags/tagsHandler.ts";
 import type { Clock } from "../../../src/runtime/clock.ts";
+import { silentLogger } from "../../../src/runtime/logger.ts";
 
 const hash = toHash(`0x${"ab".repeat(32)}`);
 const signal = new AbortController().signal;
@@ -74,6 +76,8 @@ describe("the confirmed block", () => {
   function setUp() {
     const world = { nowMs: 0, head: 100, gethHead: 100, isDown: false, asked: 0 };
     const hashAt = (number: number) => `0x${number.toString(16).padStart(64, "0")}`;
+    const clock = { monotonicMs: () => world.nowMs } as Clock;
+    const problems = new Problems(silentLogger, clock);
     const block = new ConfirmedBlock({
       geth: {
         call: (_method, [number]) =>
@@ -85,9 +89,10 @@ describe("the confirmed block", () => {
         if (world.isDown) return Promise.reject(new Error("connection refused"));
         return Promise.resolve(Response.json({ head: { number: String(world.head), hash: hashAt(world.head) } }));
       },
-      clock: { monotonicMs: () => world.nowMs } as Clock,
+      clock,
+      problems,
     });
-    return { world, block };
+    return { world, block, problems };
   }
 
   it("is the sidecar's head, once op-geth has it", async () => {
@@ -107,5 +112,18 @@ describe("the confirmed block", () => {
     expect(await block.get()).toMatchObject({ number: 100n });
     world.nowMs = 30_300;
     await expect(block.get()).rejects.toBeInstanceOf(CallError);
+  });
+
+  it("names the service that keeps it from being known", async () => {
+    const { world, block, problems } = setUp();
+    await block.get();
+    Object.assign(world, { isDown: true, nowMs: 1_000 });
+    await block.get();
+    expect(problems.all).toEqual([expect.stringMatching(/^the sidecar .*connection refused/)]);
+    for (const nowMs of [2_000, 8_000]) {
+      Object.assign(world, { isDown: false, head: 101, nowMs });
+      await block.get();
+    }
+    expect(problems.all).toEqual([expect.stringMatching(/^the execution client .*confirmed block 101/)]);
   });
 });

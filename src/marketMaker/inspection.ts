@@ -1,0 +1,134 @@
+import { createHash } from "node:crypto";
+import { cp, mkdir, readdir, readFile, rm } from "node:fs/promises";
+import { join } from "node:path";
+
+import { ClassicLevel } from "classic-level";
+
+import { concatBytes, toHex, type Hex } from "../codec/hex.ts";
+import { openDiskStore } from "../storage/diskStore.ts";
+import { writeFileDurably } from "../storage/durableFile.ts";
+import { StoreCorruptError } from "../storage/store.ts";
+import { readLog, writesIn } from "./levelDbLog.ts";
+import { ALL_RECORDS, decodeRecord } from "./records.ts";
+
+/** What one database of swap records contains. */
+export interface Inspection {
+  readonly path: string;
+  /** The readable records, by swap id. */
+  readonly values: ReadonlyMap<Hex, Uint8Array>;
+  readonly isNew: boolean;
+  /** What is damaged, and where the files are kept. Undefined if the database is intact. */
+  readonly damage: string | undefined;
+}
+
+/** The disk store puts a checksum before each value. An intact record of the log needs no second check. */
+const CHECKSUM_BYTES = 4;
+const DATABASE_FILE = /^(CURRENT|MANIFEST-\d+|\d+\.(log|ldb|sst))$/;
+/** LevelDB writes these before a new database has any content. */
+const FIRST_FILES = ["CURRENT", "MANIFEST-000001"];
+
+/**
+ * Reads a database of swap records, and rescues what it can from a damaged one. The damaged files are copied to a folder below
+ * `keepIn` before LevelDB opens them, because it deletes what it cannot read.
+ */
+export async function inspect(path: string, keepIn: string): Promise<Inspection> {
+  await mkdir(path, { recursive: true, mode: 0o700 });
+  let files = await readFiles(path);
+  if ([...files.keys()].every((name) => FIRST_FILES.includes(name))) {
+    return { path, values: new Map(), isNew: true, damage: undefined };
+  }
+  let fault = faultIn(files);
+  if (fault === undefined) {
+    const { values, faults } = await readValues(path);
+    if (faults.length === 0) return { path, values, isNew: false, damage: undefined };
+    fault = faults.slice(0, 10).join("; ");
+    files = await readFiles(path);
+  }
+  const kept = await keep(files, keepIn);
+  const values = await rescue(kept, files);
+  return { path, values, isNew: false, damage: `${path} is damaged (${fault}), and its files are kept in ${kept}` };
+}
+
+async function readFiles(path: string): Promise<ReadonlyMap<string, Buffer>> {
+  const files = new Map<string, Buffer>();
+  for (const name of (await readdir(path)).filter((each) => DATABASE_FILE.test(each)).sort()) {
+    files.set(name, await readFile(join(path, name)));
+  }
+  return files;
+}
+
+/** Finds the damage that LevelDB would pass over. */
+function faultIn(files: ReadonlyMap<string, Buffer>): string | undefined {
+  if (!files.has("CURRENT")) return "the file CURRENT is missing";
+  if (![...files.keys()].some((name) => name.endsWith(".log"))) return "its log is missing";
+  for (const [name, bytes] of files) {
+    // A torn write in the log was never acknowledged. A short manifest, however, hides whole tables.
+    if (name.endsWith(".log") && readLog(bytes).state === "damaged") return `${name} has a damaged record`;
+    if (name.startsWith("MANIFEST") && readLog(bytes).state !== "intact") return `${name} has a damaged record`;
+  }
+  return undefined;
+}
+
+/** Reads past damaged values. */
+async function readValues(path: string): Promise<{ values: Map<Hex, Uint8Array>; faults: readonly string[] }> {
+  const values = new Map<Hex, Uint8Array>();
+  const faults: string[] = [];
+  const note = (error: unknown): Uint8Array | undefined => {
+    if (!(error instanceof StoreCorruptError)) throw error;
+    faults.push(error.key === null ? error.message : unreadable(error.key));
+    return error.damagedKey;
+  };
+  const store = await openDiskStore(path).catch((error: unknown) => void note(error));
+  try {
+    for (let start: Uint8Array | undefined = ALL_RECORDS.start; store !== undefined && start !== undefined;) {
+      const range: typeof ALL_RECORDS = { ...ALL_RECORDS, start };
+      start = undefined;
+      try {
+        for await (const { key, value } of store.range(range)) {
+          if (decodeRecord(key, value) === undefined) faults.push(unreadable(toHex(key)));
+          else values.set(toHex(key), value);
+        }
+      } catch (error) {
+        const key = note(error);
+        start = key && concatBytes(key, new Uint8Array(1));
+      }
+    }
+  } finally {
+    await store?.close();
+  }
+  return { values, faults };
+}
+
+function unreadable(id: string): string {
+  return `the record of swap ${id} cannot be read`;
+}
+
+/** The folder is named after its content, so that a start that keeps failing does not fill the disk with copies. */
+async function keep(files: ReadonlyMap<string, Buffer>, keepIn: string): Promise<string> {
+  const hash = createHash("sha256");
+  for (const bytes of files.values()) hash.update(bytes);
+  const kept = join(keepIn, hash.digest("hex").slice(0, 12));
+  await mkdir(kept, { recursive: true, mode: 0o700 });
+  for (const [name, bytes] of files) writeFileDurably(join(kept, name), bytes, { mode: 0o600 });
+  return kept;
+}
+
+/** LevelDB's repair recovers the tables. The logs are then replayed here, because the repair drops a log's intact records too. */
+async function rescue(kept: string, files: ReadonlyMap<string, Buffer>): Promise<ReadonlyMap<Hex, Uint8Array>> {
+  const scratch = `${kept}.repair`;
+  try {
+    await rm(scratch, { recursive: true, force: true });
+    await cp(kept, scratch, { recursive: true });
+    await ClassicLevel.repair(scratch);
+    const { values } = await readValues(scratch);
+    const logs = [...files].filter(([name]) => name.endsWith(".log"));
+    for (const { key, value } of logs.flatMap(([, bytes]) => readLog(bytes).records).flatMap(writesIn)) {
+      const content = value?.subarray(CHECKSUM_BYTES);
+      if (content === undefined) values.delete(toHex(key));
+      else if (decodeRecord(key, content) !== undefined) values.set(toHex(key), content);
+    }
+    return values;
+  } finally {
+    await rm(scratch, { recursive: true, force: true });
+  }
+}

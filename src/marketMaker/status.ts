@@ -1,0 +1,63 @@
+import { formatEther, formatUnits } from "ethers";
+import fastify, { type FastifyInstance } from "fastify";
+
+import { addStatusRoutes } from "../opstack/statusRoutes.ts";
+import type { PairConfig } from "./config.ts";
+import type { EscrowChain } from "./escrowChain.ts";
+import type { MarketMaker } from "./marketMaker.ts";
+import type { Metrics } from "./metrics.ts";
+
+export interface StatusPorts {
+  /** Undefined while the program is starting. */
+  readonly maker: () => MarketMaker | undefined;
+  /** The number of swaps that were stored when the program started. */
+  readonly stored: number;
+  readonly chains: ReadonlyMap<string, EscrowChain>;
+  readonly pairs: readonly PairConfig[];
+  readonly metrics: Metrics;
+  /** What is failing outside the market maker itself, with the causes. */
+  readonly problems: () => readonly string[];
+  readonly isHelpless: boolean;
+}
+
+/** Creates the operator's private server for status and metrics. */
+export function createStatusServer(ports: StatusPorts): FastifyInstance {
+  const { metrics, chains, isHelpless } = ports;
+  const app = fastify({ forceCloseConnections: true });
+  const problems = (): readonly string[] => [...new Set([...ports.problems(), ...(ports.maker()?.problems ?? [])])];
+  const isReady = (): boolean => ports.maker()?.isCurrent === true && problems().length === 0;
+  addStatusRoutes(app, {
+    registry: metrics.registry,
+    isReady,
+    isHelpless: () => isHelpless,
+    status: () => {
+      const maker = ports.maker();
+      const open = maker?.open.length ?? ports.stored;
+      metrics.open.set(open);
+      const reason = problems().length > 0 ? problems().join("; ") : "reading Crema's latest blocks";
+      return {
+        status: isReady() ? `serving; ${String(open)} swaps are open` : `not ready: ${reason}`,
+        open,
+        height: String(maker?.height ?? 0n),
+        isCurrent: maker?.isCurrent ?? false,
+        chains: [...chains.values()].map((chain) => measure(chain, maker?.isClientReady(chain) ?? false, ports)),
+        problems: problems(),
+      };
+    },
+  });
+  return app;
+}
+
+/** Updates a chain's metrics, and returns its part of the status. */
+function measure(chain: EscrowChain, isClientReady: boolean, { metrics, pairs }: StatusPorts): object {
+  const { name, blockNumber, ether, sender, isAlive } = chain;
+  metrics.blockNumber.set({ chain: name }, blockNumber);
+  metrics.ether.set({ chain: name }, Number(formatEther(ether)));
+  metrics.pending.set({ chain: name }, sender.pending);
+  const tokens: Record<string, string> = {};
+  for (const { getsToken: token } of pairs.filter(({ getsChain }) => getsChain === name)) {
+    tokens[token] = formatUnits(chain.balanceOf(token), chain.decimalsOf(token));
+    metrics.balance.set({ chain: name, token }, Number(tokens[token]));
+  }
+  return { chain: name, blockNumber, isAlive, isClientReady, ether: formatEther(ether), tokens };
+}

@@ -1,0 +1,63 @@
+import * as z from "zod";
+
+import { sleep, type Clock } from "../runtime/clock.ts";
+import { ConfigError } from "../runtime/configError.ts";
+import { isAborted } from "../runtime/timeLimit.ts";
+import { isTransient } from "../sdk/errors.ts";
+import { quantity } from "./payload.ts";
+import type { Problems } from "./problems.ts";
+import { callFor, isRpcError, type Rpc } from "./rpc.ts";
+
+const RETRY_MS = 1_000;
+/** A node whose newest block is older than this may still be syncing. `eth_syncing` is false until a node has found peers. */
+export const HEAD_AGE_MS_MAX = 5 * 60_000;
+
+export interface StartupPorts {
+  readonly problems: Problems;
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+}
+
+class NodeBehindError extends Error {
+  override readonly name = "NodeBehindError";
+}
+
+/** Retries while a node is unavailable, and reports it as the failing `part`. Returns undefined if the signal aborts first. */
+export async function untilAnswered<T>(
+  { problems, clock, signal }: StartupPorts,
+  part: string,
+  ask: () => Promise<T>,
+): Promise<T | undefined> {
+  while (!isAborted(signal)) {
+    try {
+      const answer = await ask();
+      problems.worked(part);
+      return answer;
+    } catch (error) {
+      if (isAborted(signal)) break;
+      if (!isRpcError(error) && !isTransient(error) && !(error instanceof NodeBehindError)) throw error;
+      problems.failed(part, error);
+      await sleep(clock, RETRY_MS, signal);
+    }
+  }
+  return undefined;
+}
+
+const headSchema = z.looseObject({ number: quantity, timestamp: quantity });
+
+/**
+ * Runs a check that throws `ConfigError` if a contract is missing. A node that is still syncing lacks the contract as well, so
+ * the error then becomes one that `untilAnswered` retries.
+ */
+export async function onceSynced<T>(rpc: Rpc, { clock, signal }: StartupPorts, check: () => Promise<T>): Promise<T> {
+  // The head is read first, because the node may catch up right after the check.
+  const head = await callFor(rpc, headSchema, "eth_getBlockByNumber", ["latest", false], { signal });
+  const ageMs = clock.wallMs() - Number(head.timestamp) * 1_000;
+  try {
+    return await check();
+  } catch (error) {
+    if (!(error instanceof ConfigError) || ageMs <= HEAD_AGE_MS_MAX) throw error;
+    const age = `its newest block ${String(head.number)} is ${String(Math.floor(ageMs / 60_000))} minutes old`;
+    throw new NodeBehindError(`${error.problems.join("; ")}, but the node may still be syncing: ${age}`);
+  }
+}

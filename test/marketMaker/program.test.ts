@@ -1,0 +1,134 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+import { toBeHex, Wallet } from "ethers";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+
+import { ConfigError } from "../../src/config/configTable.ts";
+import { readMarketMakerConfig } from "../../src/marketMaker/config.ts";
+import { runMarketMaker } from "../../src/marketMaker/run.ts";
+import { LOSS_FILE, openSwapStore } from "../../src/marketMaker/swapStore.ts";
+import { silentLogger } from "../../src/runtime/logger.ts";
+import { swapId } from "../../src/sdk/swapContract.ts";
+import { openDiskStore } from "../../src/storage/diskStore.ts";
+import {
+  brokenService,
+  fileWith,
+  KEY,
+  networkFile,
+  refusal,
+  service,
+  somePort,
+  start,
+  temporaryFolder,
+} from "../opstack/programWorld.ts";
+import { modelMarket } from "./market.ts";
+import { ESCROW, TOKEN } from "./modelChain.ts";
+import { recordOf, storeSwaps } from "./storedSwaps.ts";
+
+async function marketMaker({ dataDir = temporaryFolder(), rpcUrl = "", statusPort = "0" }) {
+  const pair = {
+    name: "pair",
+    paysChain: "north",
+    paysToken: TOKEN,
+    getsChain: "north",
+    getsToken: TOKEN,
+    price: 1,
+    amountMin: 1,
+    amountMax: 1,
+    lockedMax: 1,
+  };
+  const chains = [{ name: "north", rpcUrl: rpcUrl === "" ? await brokenService() : rpcUrl, escrow: ESCROW }];
+  const settings = {
+    network: await networkFile(),
+    keyFile: "maker.key",
+    dataDir,
+    chains,
+    pairs: [pair],
+    statusPort,
+    httpPort: 0,
+  };
+  const config = readMarketMakerConfig({ flags: {}, env: {}, file: fileWith(JSON.stringify(settings)) });
+  return start((logger, signal) => runMarketMaker(config, new Wallet(KEY), logger, signal));
+}
+
+/** A node without the escrow, whose newest block has this time. */
+function nodeAt(timeMs: number): Promise<string> {
+  const head = { number: "0x1", timestamp: toBeHex(Math.floor(timeMs / 1_000)) };
+  return service((method) => ({ eth_getBlockByNumber: head, eth_chainId: "0x1", eth_call: "0x" })[method]);
+}
+
+describe("the market maker's process", () => {
+  it("names a taken port's setting", async () => {
+    const error = await (await marketMaker({ statusPort: new URL(await brokenService()).port })).ended;
+    expect(error).toBeInstanceOf(ConfigError);
+    expect(String(error)).toContain("(statusPort): the port is in use");
+  });
+
+  it("asks for a restart while another process has its store open", async () => {
+    const dataDir = temporaryFolder();
+    const held = await openSwapStore(dataDir, silentLogger);
+    onTestFinished(() => held.close());
+    const error = await (await marketMaker({ dataDir })).ended;
+    expect(error).not.toBeInstanceOf(ConfigError);
+    expect(String(error)).toContain("in use");
+  });
+
+  it("blames the setting for a missing escrow only if the node is up to date", async () => {
+    expect(await (await marketMaker({ rpcUrl: await nodeAt(Date.now()) })).ended).toBeInstanceOf(ConfigError);
+    const statusPort = await somePort();
+    await marketMaker({ statusPort, rpcUrl: await nodeAt(1_000) });
+    await refusal(statusPort, /the endpoint of north .* no Swaps contract .* may still be syncing/);
+  });
+
+  it("stops with the remedy if records were lost and no swap is left", async () => {
+    const dataDir = temporaryFolder();
+    const store = await openDiskStore(dataDir);
+    await store.batch([{ kind: "put", key: new Uint8Array(32), value: Uint8Array.of(1) }], { sync: true });
+    await store.close();
+    const error = await (await marketMaker({ dataDir })).ended;
+    expect(error).toBeInstanceOf(ConfigError);
+    expect(String(error)).toMatch(/the record of swap 0x0+ cannot be read.* then delete /);
+  });
+
+  it("stays up for the remaining swaps if records were lost, and reports that it needs the operator", async () => {
+    const [dataDir, statusPort] = [temporaryFolder(), await somePort()];
+    await storeSwaps(openDiskStore(dataDir), [1]);
+    writeFileSync(join(dataDir, LOSS_FILE), "the log is damaged");
+    await marketMaker({ dataDir, statusPort });
+    expect(await refusal(statusPort, /records may be lost.*north.*HTTP 502/, "/healthz")).toMatchObject({ open: 1 });
+  });
+});
+
+describe("a market maker", () => {
+  it("SWAP-4: locks nothing for a swap whose record was not stored, and trades on afterwards", async () => {
+    const { quote, run, records, north, south, legs } = await modelMarket();
+    const put = vi.spyOn(records, "put").mockRejectedValueOnce(new Error("no space left on device"));
+    await expect(quote()).rejects.toThrow("no space left");
+    const swap = await quote();
+    north.lockForTaker(swap);
+    await run(12);
+    expect(put.mock.calls.map(([record]) => south.legState(record.swap, 1))).toEqual(["none", "released"]);
+    expect(legs(swap)).toEqual(["released", "released"]);
+  });
+
+  it("names the chain that a stored swap needs, if it is no longer configured", async () => {
+    const { records, restart } = await modelMarket();
+    const { swap, ...record } = recordOf(1);
+    const moved = { ...swap, legs: [{ ...swap.legs[0], chainId: 3n }, swap.legs[1]] as const };
+    await records.put({ ...record, id: swapId(moved), swap: moved });
+    await expect(restart()).rejects.toMatchObject({ name: "ConfigError", message: expect.stringContaining("chain 3") });
+  });
+
+  it("names what keeps it from quoting", async () => {
+    const { run, clock, north, south, problems } = await modelMarket();
+    expect(problems()).toEqual([]);
+    north.ether = 0n;
+    south.isClientLive = false;
+    await run(1);
+    clock.advance(60_000);
+    expect(problems().join("; ")).toMatch(
+      /Crema has stalled.*north has no new block.*ether on north.*light client on south/,
+    );
+  });
+});

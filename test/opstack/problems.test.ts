@@ -1,0 +1,34 @@
+import { expect, it } from "vitest";
+
+import { GRACE_MS, Problems } from "../../src/opstack/problems.ts";
+import { REPEAT_AFTER_MS } from "../../src/runtime/withoutRepeats.ts";
+import { manualClock } from "../support/manualClock.ts";
+import { recordingLogger } from "./programWorld.ts";
+
+it("a part that flaps is logged once a minute, while the status is always current", () => {
+  const [logger, clock] = [recordingLogger(), manualClock()];
+  const problems = new Problems({ ...logger, info: logger.warn }, clock);
+  for (let round = 0; round < 3; round++) {
+    problems.failed("op-node", new Error("refused"));
+    expect(problems.all).toEqual(["op-node is failing: refused"]);
+    problems.worked("op-node");
+    expect(problems.all).toEqual([]);
+  }
+  clock.advance(REPEAT_AFTER_MS);
+  problems.failed("op-node", "timed out");
+  expect(logger.warnings).toEqual([
+    "op-node is failing: refused",
+    "op-node works again: ",
+    "op-node is failing: timed out",
+  ]);
+});
+
+it("a part with a grace period counts only if it keeps failing", () => {
+  const clock = manualClock();
+  const problems = new Problems(recordingLogger(), clock);
+  problems.failed("a peer", "behind", GRACE_MS);
+  clock.advance(GRACE_MS);
+  expect(problems.all).toEqual([]);
+  problems.failed("a peer", "behind", GRACE_MS);
+  expect(problems.all).toEqual(["a peer is failing: behind"]);
+});
