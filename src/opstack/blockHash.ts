@@ -63,10 +63,15 @@ interface Item {
   readonly value: Uint8Array;
 }
 
-/** Root of the Merkle Patricia trie of a list, with the index of each value as its key (Yellow Paper, appendix D). */
+/** Root of the trie of a list, with the index of each value as its key. */
 export function rootOf(values: readonly Uint8Array[]): Uint8Array {
-  if (values.length === 0) return EMPTY_ROOT;
-  const items = values.map((value, i) => ({ key: nibblesOf(encodeRlp(rlpInteger(BigInt(i)))), value }));
+  return trieRoot(values.map((value, i) => [encodeRlp(rlpInteger(BigInt(i))), value]));
+}
+
+/** Root of a Merkle Patricia trie (Yellow Paper, appendix D). No key may be a prefix of another one. */
+export function trieRoot(entries: readonly (readonly [key: Uint8Array, value: Uint8Array])[]): Uint8Array {
+  if (entries.length === 0) return EMPTY_ROOT;
+  const items = entries.map(([key, value]) => ({ key: nibblesOf(key), value }));
   return keccak256(encodeRlp(nodeOf(items, 0)));
 }
 
