@@ -4,7 +4,7 @@ import { parse as parseYaml, type ParseOptions, type SchemaOptions } from "yaml"
 
 import { assert } from "../runtime/assert.ts";
 import { ConfigError } from "../runtime/configError.ts";
-import { messageOf } from "../runtime/errors.ts";
+import { isPathError, messageOf } from "../runtime/errors.ts";
 
 /** A setting of a program. */
 export interface Field<T> {
@@ -130,7 +130,8 @@ export function parseConfigFile(path: string, options: ParseOptions & SchemaOpti
   try {
     text = readFileSync(path, "utf8");
   } catch (error) {
-    throw new ConfigError([`the file ${path} cannot be read: ${messageOf(error)}`]);
+    const problem = `the file ${path} cannot be read: ${messageOf(error)}`;
+    throw isPathError(error) ? new ConfigError([problem]) : new Error(problem, { cause: error });
   }
   if (text.length > CONFIG_FILE_BYTES_MAX) {
     throw new ConfigError([`the file ${path} is longer than ${String(CONFIG_FILE_BYTES_MAX)} bytes`]);
