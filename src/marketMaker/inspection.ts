@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { existsSync } from "node:fs";
 import { cp, mkdir, readdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 
@@ -7,8 +8,10 @@ import { ClassicLevel } from "classic-level";
 import { concatBytes, toHex, type Hex } from "../codec/hex.ts";
 import { openDiskStore } from "../storage/diskStore.ts";
 import { writeFileDurably } from "../storage/durableFile.ts";
+import { checkLevelDb } from "../storage/levelDbCheck.ts";
+import { createChecksum, verifyTable, type Checksum } from "../storage/levelDbFormat.ts";
 import { StoreCorruptError } from "../storage/store.ts";
-import { readLog, writesIn } from "./levelDbLog.ts";
+import { salvageLog, writesIn } from "./levelDbLog.ts";
 import { ALL_RECORDS, decodeRecord } from "./records.ts";
 
 /** What one database of swap records contains. */
@@ -37,7 +40,8 @@ export async function inspect(path: string, keepIn: string): Promise<Inspection>
   if ([...files.keys()].every((name) => FIRST_FILES.includes(name))) {
     return { path, values: new Map(), isNew: true, damage: undefined };
   }
-  let fault = faultIn(files);
+  const checksum = await createChecksum();
+  let fault = await faultIn(path, files, checksum);
   if (fault === undefined) {
     const { values, faults } = await readValues(path);
     if (faults.length === 0) return { path, values, isNew: false, damage: undefined };
@@ -45,7 +49,7 @@ export async function inspect(path: string, keepIn: string): Promise<Inspection>
     files = await readFiles(path);
   }
   const kept = await keep(files, keepIn);
-  const values = await rescue(kept, files);
+  const values = await rescue(kept, files, checksum);
   return { path, values, isNew: false, damage: `${path} is damaged (${fault}), and its files are kept in ${kept}` };
 }
 
@@ -58,15 +62,26 @@ async function readFiles(path: string): Promise<ReadonlyMap<string, Buffer>> {
 }
 
 /** Finds the damage that LevelDB would pass over. */
-function faultIn(files: ReadonlyMap<string, Buffer>): string | undefined {
-  if (!files.has("CURRENT")) return "the file CURRENT is missing";
-  if (![...files.keys()].some((name) => name.endsWith(".log"))) return "its log is missing";
-  for (const [name, bytes] of files) {
-    // A torn write in the log was never acknowledged. A short manifest, however, hides whole tables.
-    if (name.endsWith(".log") && readLog(bytes).state === "damaged") return `${name} has a damaged record`;
-    if (name.startsWith("MANIFEST") && readLog(bytes).state !== "intact") return `${name} has a damaged record`;
+async function faultIn(
+  path: string,
+  files: ReadonlyMap<string, Buffer>,
+  checksum: Checksum,
+): Promise<string | undefined> {
+  const logs = [...files].filter(([name]) => name.endsWith(".log"));
+  if (logs.length === 0) return "its log is missing";
+  const damaged = logs.find(([, bytes]) => salvageLog(bytes, checksum).state === "damaged");
+  if (damaged !== undefined) return `${damaged[0]} has a damaged record`;
+  try {
+    await checkLevelDb(path);
+  } catch (error) {
+    if (error instanceof StoreCorruptError) return error.message;
+    throw error;
   }
-  return undefined;
+  // A manifest that has lost its end hides whole tables, which LevelDB would then delete.
+  const manifest = files.get(String(files.get("CURRENT")).trim());
+  return manifest !== undefined && salvageLog(manifest, checksum).state === "intact"
+    ? undefined
+    : "its manifest is damaged";
 }
 
 /** Reads past damaged values. */
@@ -114,15 +129,24 @@ async function keep(files: ReadonlyMap<string, Buffer>, keepIn: string): Promise
 }
 
 /** LevelDB's repair recovers the tables. The logs are then replayed here, because the repair drops a log's intact records too. */
-async function rescue(kept: string, files: ReadonlyMap<string, Buffer>): Promise<ReadonlyMap<Hex, Uint8Array>> {
+async function rescue(
+  kept: string,
+  files: ReadonlyMap<string, Buffer>,
+  checksum: Checksum,
+): Promise<ReadonlyMap<Hex, Uint8Array>> {
   const scratch = `${kept}.repair`;
+  // A damaged table still has readable records, but it can make LevelDB abort the process. The next start then leaves it out.
+  const hasCrashed = existsSync(scratch);
   try {
     await rm(scratch, { recursive: true, force: true });
     await cp(kept, scratch, { recursive: true });
+    for (const [name, bytes] of files) {
+      if (hasCrashed && name.endsWith(".ldb") && !isIntactTable(bytes, checksum)) await rm(join(scratch, name));
+    }
     await ClassicLevel.repair(scratch);
     const { values } = await readValues(scratch);
     const logs = [...files].filter(([name]) => name.endsWith(".log"));
-    for (const { key, value } of logs.flatMap(([, bytes]) => readLog(bytes).records).flatMap(writesIn)) {
+    for (const { key, value } of logs.flatMap(([, bytes]) => salvageLog(bytes, checksum).records).flatMap(writesIn)) {
       const content = value?.subarray(CHECKSUM_BYTES);
       if (content === undefined) values.delete(toHex(key));
       else if (decodeRecord(key, content) !== undefined) values.set(toHex(key), content);
@@ -130,5 +154,15 @@ async function rescue(kept: string, files: ReadonlyMap<string, Buffer>): Promise
     return values;
   } finally {
     await rm(scratch, { recursive: true, force: true });
+  }
+}
+
+function isIntactTable(bytes: Buffer, checksum: Checksum): boolean {
+  try {
+    verifyTable(bytes, checksum);
+    return true;
+  } catch (error) {
+    if (error instanceof RangeError) return false;
+    throw error;
   }
 }

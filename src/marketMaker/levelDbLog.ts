@@ -1,6 +1,8 @@
+import type { Checksum } from "../storage/levelDbFormat.ts";
+
 /**
- * Reads LevelDB's log format, which its manifest uses as well. LevelDB itself skips the rest of a 32 KiB block after a damaged
- * record, reports nothing, and then deletes the log.
+ * Salvages LevelDB's logs. LevelDB skips the rest of a 32 KiB block after a damaged record, and `checkLevelDb` takes damage in the
+ * last block for a torn write. Swap records need a stricter verdict, and the intact records behind the damage.
  */
 
 const BLOCK_BYTES = 32 * 1024;
@@ -18,7 +20,7 @@ export interface Log {
   readonly state: "intact" | "torn" | "damaged";
 }
 
-export function readLog(bytes: Buffer): Log {
+export function salvageLog(bytes: Buffer, checksum: Checksum): Log {
   const records: Buffer[] = [];
   let state: Log["state"] = "intact";
   let fragments: Buffer[] | undefined;
@@ -30,9 +32,9 @@ export function readLog(bytes: Buffer): Log {
       continue;
     }
     const rest = bytes.subarray(at, at + room);
-    const data = fragmentIn(rest);
+    const data = fragmentIn(rest, checksum);
     if (data === undefined) {
-      if (state === "intact" && rest.length < room && isCutShort(rest)) return { records, state: "torn" };
+      if (state === "intact" && rest.length < room && isCutShort(rest, checksum)) return { records, state: "torn" };
       // The length cannot be trusted, so the next record may begin anywhere.
       [state, fragments, at] = ["damaged", undefined, at + 1];
       continue;
@@ -50,42 +52,32 @@ export function readLog(bytes: Buffer): Log {
 }
 
 /** The data of the fragment at the start of `bytes`, if it is intact. */
-function fragmentIn(bytes: Buffer): Buffer | undefined {
+function fragmentIn(bytes: Buffer, checksum: Checksum): Buffer | undefined {
   if (bytes.length < HEADER_BYTES) return undefined;
   const [end, type] = [HEADER_BYTES + bytes.readUInt16LE(4), bytes.readUInt8(HEADER_BYTES - 1)];
   if (type < TYPE.whole || type > TYPE.last || end > bytes.length) return undefined;
-  const checksum = masked(bytes.subarray(HEADER_BYTES - 1, end).reduce(crc32c, ~0));
-  return checksum === bytes.readUInt32LE(0) ? bytes.subarray(HEADER_BYTES, end) : undefined;
+  const isIntact = checksum(bytes.subarray(HEADER_BYTES - 1, end)) === bytes.readUInt32LE(0);
+  return isIntact ? bytes.subarray(HEADER_BYTES, end) : undefined;
 }
 
 /** A damaged length can point beyond the end of the file too, but then an intact fragment follows, or its own checksum fits. */
-function isCutShort(tail: Buffer): boolean {
+function isCutShort(tail: Buffer, checksum: Checksum): boolean {
   if (tail.length < HEADER_BYTES) return true;
   const end = HEADER_BYTES + tail.readUInt16LE(4);
   const type = tail.readUInt8(HEADER_BYTES - 1);
   if (end <= tail.length || end > BLOCK_BYTES || type < TYPE.whole || type > TYPE.last) return false;
-  if (masked(tail.subarray(HEADER_BYTES - 1).reduce(crc32c, ~0)) === tail.readUInt32LE(0)) return false;
-  return !tail.some((_byte, at) => fragmentIn(tail.subarray(at)) !== undefined);
+  if (checksum(tail.subarray(HEADER_BYTES - 1)) === tail.readUInt32LE(0)) return false;
+  return !tail.some((_byte, at) => fragmentIn(tail.subarray(at), checksum) !== undefined);
 }
 
-const CRC_TABLE = Int32Array.from({ length: 256 }, (_zero, byte) => {
-  let crc = byte;
-  for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ ((crc & 1) * 0x82f63b78);
-  return crc;
-});
-
-function crc32c(crc: number, byte: number): number {
-  return (crc >>> 8) ^ (CRC_TABLE[(crc ^ byte) & 0xff] ?? 0);
+export interface Write {
+  readonly key: Buffer;
+  /** Undefined for a deletion. */
+  readonly value: Buffer | undefined;
 }
 
-/** LevelDB stores a checksum rotated and offset. */
-function masked(state: number): number {
-  const crc = ~state;
-  return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0;
-}
-
-/** The writes in an intact record of a log. A deletion has no value. */
-export function writesIn(record: Buffer): readonly { readonly key: Buffer; readonly value: Buffer | undefined }[] {
+/** The writes in an intact record of a log. */
+export function writesIn(record: Buffer): readonly Write[] {
   let at = BATCH_HEADER_BYTES;
   const field = (): Buffer => {
     let length = 0;
@@ -96,7 +88,7 @@ export function writesIn(record: Buffer): readonly { readonly key: Buffer; reado
     at += length;
     return record.subarray(at - length, at);
   };
-  const writes = [];
+  const writes: Write[] = [];
   while (at < record.length) {
     const isPut = record.readUInt8(at++) === PUT;
     writes.push({ key: field(), value: isPut ? field() : undefined });

@@ -66,6 +66,11 @@ const DAMAGES: readonly (readonly [string, (folder: string) => unknown, readonly
   ["a damaged manifest", (folder) => flip(fileIn(folder, /^MANIFEST/), 20), []],
   ["a short manifest", (folder) => truncateSync(fileIn(folder, /^MANIFEST/), 60), []],
   ["a short table", (folder) => truncateSync(fileIn(folder, /\.ldb$/), 100), NONCES.slice(0, 5)],
+  [
+    "a damaged table",
+    (folder) => flip(fileIn(folder, /\.ldb$/), statSync(fileIn(folder, /\.ldb$/)).size - 2),
+    NONCES.slice(0, 5),
+  ],
   ["a missing table", (folder) => rmSync(fileIn(folder, /\.ldb$/)), NONCES.slice(0, 5)],
   ["one unreadable record", (folder) => overwrite(folder, 2), [2]],
 ];
