@@ -25,9 +25,15 @@ export function useMarket(): Query<Market> {
   return useQuery(
     "market",
     async () => {
-      const asked = [remote.terms(), remote.validators(), remote.yields(), remote.unlisted()] as const;
-      const [terms, validators, { yields, gap }, unlisted] = await Promise.all(asked);
-      return { terms, validators, yields, yieldsGap: gap, unlisted };
+      const asked = [
+        remote.terms(),
+        remote.validators(),
+        remote.yields(),
+        remote.yieldsGap(),
+        remote.unlisted(),
+      ] as const;
+      const [terms, validators, yields, yieldsGap, unlisted] = await Promise.all(asked);
+      return { terms, validators, yields, yieldsGap, unlisted };
     },
     REFRESH_MS,
   );

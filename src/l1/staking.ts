@@ -239,6 +239,8 @@ export function staking(source: StakeSource) {
     return { yields: yieldsOf(payouts, await validators()), gap: undefined };
   }
 
+  const estimate = cached(YIELDS_MS, yields);
+
   async function funds(owner: string, blockTag: number | "latest" = "latest"): Promise<Funds> {
     const [balance, approved] = await Promise.all([
       token.balanceOf(owner, { blockTag }),
@@ -281,7 +283,9 @@ export function staking(source: StakeSource) {
     unlisted: async (): Promise<number> => Math.max(0, Number(await stakeTable.validatorCount()) - VALIDATORS_MAX),
     /** Undefined if the ticket was paid, or never existed. */
     ticket: (number: bigint): Promise<Ticket | undefined> => readTicket(source, number, "latest"),
-    yields: cached(YIELDS_MS, yields),
+    yields: async (): Promise<Yields | undefined> => (await estimate()).yields,
+    /** Why `yields` is undefined, if events are missing. */
+    yieldsGap: async (): Promise<Gap | undefined> => (await estimate()).gap,
 
     /** Names of the validators that have one, by id. */
     names: cached(NAMES_MS, async (): Promise<Readonly<Record<number, string>>> => {

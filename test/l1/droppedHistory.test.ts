@@ -186,7 +186,7 @@ describe.each(PRUNINGS)("an endpoint that %s", (_title, pruning) => {
     expect(await reader.holdings(staker.address)).toMatchObject({ tickets: whole.tickets, gap: DROPPED });
     expect((await reader.terms()).ramp).toEqual(terms.ramp);
     expect(highestPenalty(terms, systemClock.wallMs())).toBeLessThan(parseEther("0.11"));
-    expect(await reader.yields()).toEqual({ yields: undefined, gap: DROPPED });
+    expect([await reader.yields(), await reader.yieldsGap()]).toEqual([undefined, DROPPED]);
     expect(await reader.record(1)).toEqual({ events: [], gap: DROPPED });
     expect([await reader.leases(7n), await reader.leasesGap()]).toEqual([[], DROPPED]);
     expect(await check()).toBe("unknown");

@@ -112,7 +112,8 @@ export async function showValidator(options: L1Options & { readonly validator: n
 async function yieldsOf({ stakes }: Readable): Promise<YieldEstimate> {
   const limit = timeLimit(systemClock, YIELDS_MS, new AbortController().signal);
   try {
-    return await Promise.race([stakes.yields(), aborted(limit.signal).then(() => TOO_SLOW)]);
+    const reading = Promise.all([stakes.yields(), stakes.yieldsGap()]).then(([yields, gap]) => ({ yields, gap }));
+    return await Promise.race([reading, aborted(limit.signal).then(() => TOO_SLOW)]);
   } finally {
     limit.end();
   }
