@@ -14,6 +14,7 @@ import { toHex } from "../../src/codec/hex.ts";
 import { createNativeBls } from "../../src/crypto/blsNative.ts";
 import { hashBytes, keccakHash } from "../../src/crypto/hash.ts";
 import { readAddressBook, readRemoteBook } from "../../src/l1/addressBook.ts";
+import { encodeEventFile, readEventFile } from "../../src/l1/eventFile.ts";
 import { openChain } from "../../src/localnet/network.ts";
 import { SwapRecords } from "../../src/marketMaker/records.ts";
 import { parseRegistrationFile, signRegistration } from "../../src/node/registration.ts";
@@ -70,6 +71,18 @@ describe("unknown fields are ignored", () => {
     const described = JSON.stringify(extended({ ...BOOK, epochLength: "10" }));
     const choices = { addressBook: JSON.stringify(extended(BOOK)), l1Url: "" };
     expect(networkOf(described, choices)).toEqual({ ...BOOK, epochLength: 10n });
+  });
+
+  it("in a cache or a snapshot of L1's events", async () => {
+    const book = readAddressBook(fileWith(BOOK));
+    const place = { blockNumber: 2n, blockHash: HASH, transactionHash: HASH, logIndex: 0 };
+    const log = { address: ADDRESS, topics: [HASH], data: "0x", ...place };
+    const events = { number: 3n, hash: HASH, height: Height(4n), logs: [log] };
+    const later = { ...events, ...ADDED, logs: [{ ...log, ...ADDED }] };
+    const file = join(folder, "l1-events");
+    writeFileSync(file, encodeEventFile(book, later));
+    expect(readFileSync(file, "utf8")).toContain("addedLater");
+    expect(await readEventFile(file, book)).toEqual(events);
   });
 
   it("in a deployment's progress file", async () => {
