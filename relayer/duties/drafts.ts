@@ -18,7 +18,7 @@ export const PRIORITY = {
 } as const;
 
 /** A draft without a bound of its own. `withinBlock` replaces it. */
-export const ANY_GAS = BigInt(Number.MAX_SAFE_INTEGER);
+const ANY_GAS = BigInt(Number.MAX_SAFE_INTEGER);
 
 const NOW_MS = 0;
 const NEVER_MS = Number.MAX_SAFE_INTEGER;
@@ -31,7 +31,7 @@ export function toIntent(chainId: bigint, draft: Draft): Intent {
 }
 
 /** No transaction may have more gas than a block. How much less it may have depends on the fork, and is left to L1. */
-export function withinBlock(draft: Draft, blockGasLimit = ANY_GAS): Draft {
+export function withinBlock(draft: Draft, blockGasLimit: bigint): Draft {
   return draft.gasMax > blockGasLimit ? { ...draft, gasMax: blockGasLimit } : draft;
 }
 

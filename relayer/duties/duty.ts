@@ -3,7 +3,7 @@ import type { AddressBook } from "../../src/l1/addressBook.ts";
 import type { Domain } from "../../src/protocol/Domain.ts";
 import type { CommitteeId } from "../../src/protocol/scalars.ts";
 import type { Logger } from "../../src/runtime/logger.ts";
-import type { ClientReader, ClientState, L1Reader } from "../l1/reader.ts";
+import type { ClientReader, ClientState, Head, L1Reader } from "../l1/reader.ts";
 import type { PostedBlocks } from "../l1/postedBlock.ts";
 import type { PostedFreeze } from "../l1/postedFreeze.ts";
 import type { StakeState } from "../l1/stakeState.ts";
@@ -14,8 +14,8 @@ import type { PostPolicy } from "./nextPost.ts";
 
 /** State of a light client and of Crema at the beginning of a round. */
 export interface State {
-  /** The newest block of the client's chain. Time in seconds. */
-  readonly head: { readonly number: bigint; readonly time: bigint; readonly gasLimit?: bigint };
+  /** The newest block of the client's chain. */
+  readonly head: Head;
   readonly client: ClientState;
   readonly newestCommittee: CommitteeId;
   /** Each node's newest final block, highest first. Empty if no node responds. */

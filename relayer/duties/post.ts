@@ -1,13 +1,17 @@
 import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
 import { isHandover } from "../../src/protocol/Header.ts";
 import { encodeAdvance } from "../l1/encode.ts";
-import { ANY_GAS, PRIORITY, type Draft } from "./drafts.ts";
+import { PRIORITY, type Draft } from "./drafts.ts";
 import type { ClientDuty, ClientSources, State } from "./duty.ts";
 import type { Installation } from "./install.ts";
 import { nextPost, type Post } from "./nextPost.ts";
 
 /** A block has room for more than a hundred `advance` calls. The relayer does not pay for one that is bloated far beyond that. */
 const ADVANCES_PER_BLOCK = 20n;
+
+export function advanceGasMax(blockGasLimit: bigint): bigint {
+  return blockGasLimit / ADVANCES_PER_BLOCK;
+}
 
 /** Decides which block to post now, if any. */
 export async function decidePost(
@@ -65,7 +69,7 @@ function draftOf(
     priority: isChange ? PRIORITY.handover : PRIORITY.advance,
     to: contracts.lightClient,
     data: encodeAdvance(post.finalized),
-    gasMax: (head.gasLimit ?? ANY_GAS) / ADVANCES_PER_BLOCK,
+    gasMax: advanceGasMax(head.gasLimit),
     urgentAtMs: post.urgentAtMs,
   };
 }

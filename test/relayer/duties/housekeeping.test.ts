@@ -65,18 +65,22 @@ describe("HOUSE-6: an outage is recorded", () => {
   const latest = expectPresent(chain.newest(), "a block").header;
   const signs: OutageInputs = {
     ...{ client: CLIENT, latest, finalizedHeight: 3n, recordedUpTo: 0n },
-    head: { number: 1_001n, time: DAY },
+    head: { number: 1_001n, time: DAY, gasLimit: 0n },
   };
 
   it.each<readonly [string, Partial<OutageInputs>, boolean]>([
     ["once the latest checkpoint is a day old", {}, true],
-    ["not a second earlier", { head: { number: 1_001n, time: DAY - 1n } }, false],
-    ["once its view of L1 is a day old", { head: { number: 1_000n + DAY_BLOCKS, time: 0n } }, true],
+    ["not a second earlier", { head: { number: 1_001n, time: DAY - 1n, gasLimit: 0n } }, false],
+    ["once its view of L1 is a day old", { head: { number: 1_000n + DAY_BLOCKS, time: 0n, gasLimit: 0n } }, true],
     ["not if a newer block can be posted", { finalizedHeight: 4n }, false],
     ["while the client is frozen", { finalizedHeight: 4n, client: { ...CLIENT, frozen: true } }, true],
     ["not before the layer's first block", { client: { ...CLIENT, height: Height(0n) } }, false],
     ["not twice within a day", { recordedUpTo: 1_001n }, false],
-    ["again a day later", { recordedUpTo: 1_001n, head: { number: 1_001n + DAY_BLOCKS, time: 2n * DAY } }, true],
+    [
+      "again a day later",
+      { recordedUpTo: 1_001n, head: { number: 1_001n + DAY_BLOCKS, time: 2n * DAY, gasLimit: 0n } },
+      true,
+    ],
   ])("%s", (_title, over, expected) => {
     expect(isOutage({ ...signs, ...over })).toBe(expected);
   });
