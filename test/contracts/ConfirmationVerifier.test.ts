@@ -1,11 +1,11 @@
 import { expect } from "chai";
 import { concat, ZeroHash } from "ethers";
 import fc from "fast-check";
-import { network } from "hardhat";
 import { before, describe, it } from "mocha";
 
 import type { ConfirmationVerifier } from "../../types/ethers-contracts/index.js";
 import { advance, blockOn, worldWithCommittee, GENESIS, historyProof, type TestBlock } from "./support/branch.ts";
+import { createChain } from "./support/chain.ts";
 import { hashHeader, word } from "./support/header.ts";
 import {
   entryOf,
@@ -35,7 +35,7 @@ describe("ConfirmationVerifier", () => {
   const at = (index: number): TestNamespace => payload[index] ?? { namespace: 0n, envelopes: [] };
 
   before(async () => {
-    ({ world, first: committee } = await worldWithCommittee(await network.create()));
+    ({ world, first: committee } = await worldWithCommittee(await createChain()));
     verifier = await world.ethers.deployContract("ConfirmationVerifier", [world.lightClient.target]);
     block = await blockOn(world, GENESIS, { height: 9n, namespaces: namespacesRoot(payload) });
     tip = await blockOn(world, block.branch, { height: 21n, namespaces: namespacesRoot([]) });

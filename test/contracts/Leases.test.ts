@@ -1,9 +1,9 @@
 import { expect } from "chai";
 import fc from "fast-check";
-import { network } from "hardhat";
 import { beforeEach, describe, it } from "mocha";
 
 import type { Leases } from "../../types/ethers-contracts/index.js";
+import { createChain, gasBar } from "./support/chain.ts";
 import { word } from "./support/header.ts";
 import * as support from "./support/world.ts";
 
@@ -22,7 +22,7 @@ interface Market {
 }
 
 async function deploy(capacity = CAPACITY, price = PRICE): Promise<Market> {
-  const world = await support.deployWorld(await network.create("osaka"));
+  const world = await support.deployWorld(await createChain());
   const { ethers, token, stakeTable, lightClient } = world;
   const leases = await ethers.deployContract("Leases", [stakeTable.target, lightClient.target, capacity, price]);
   await token.approve(leases.target, 2n ** 256n - 1n);
@@ -392,10 +392,10 @@ describe("Leases", () => {
       const { gasUsed } = (await (
         await leases.lease(NAMESPACE, word("submitter"), 10_000n, now + 1n, now + 30n, 2n ** 255n)
       ).wait()) ?? { gasUsed: 0n };
-      expect(gasUsed).to.be.lessThan(900_000n);
+      expect(gasUsed).to.be.lessThan(gasBar({ osaka: 900_000n, amsterdam: 4_000_000n }));
       await committees.startOf(now + 2n);
       const day = await paidBy(await committees.pay(), leases);
-      expect(day.gasUsed).to.be.lessThan(2_200_000n);
+      expect(day.gasUsed).to.be.lessThan(gasBar({ osaka: 2_200_000n, amsterdam: 4_000_000n }));
     });
 
     it("settles at most 1,000 days in a call, and the next call continues", async () => {

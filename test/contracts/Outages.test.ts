@@ -1,9 +1,9 @@
 import { expect } from "chai";
-import { network } from "hardhat";
 import { before, beforeEach, describe, it } from "mocha";
 
 import type { Outages } from "../../types/ethers-contracts/index.js";
 import { advance, blockOn, forkAt, worldWithCommittee, GENESIS, remember } from "./support/branch.ts";
+import { createChain } from "./support/chain.ts";
 import { hashHeader, makeHeader, type TestHeader } from "./support/header.ts";
 import { rootOf } from "./support/merkle.ts";
 import { checkpointOf, currentBlock, DAY, revertsIn, type TestCommittee, type World } from "./support/world.ts";
@@ -17,7 +17,7 @@ describe("Outages", () => {
   let outages: Outages;
 
   before(async () => {
-    const founded = await worldWithCommittee(await network.create());
+    const founded = await worldWithCommittee(await createChain());
     first = founded.first;
     outages = await founded.world.ethers.deployContract("Outages", [founded.world.lightClient.target]);
     restore = await remember(founded.world);

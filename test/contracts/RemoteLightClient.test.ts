@@ -1,7 +1,6 @@
 import { expect } from "chai";
 import { ZeroHash } from "ethers";
 import fc from "fast-check";
-import { network } from "hardhat";
 import { before, beforeEach, describe, it } from "mocha";
 
 import { toHash } from "../../src/crypto/hash.ts";
@@ -23,6 +22,7 @@ import {
   resumption,
   type TestBlock,
 } from "./support/branch.ts";
+import { createChain } from "./support/chain.ts";
 import { hashHeader, type TestHeader, word } from "./support/header.ts";
 import { viewOf } from "./support/l1View.ts";
 import {
@@ -59,7 +59,7 @@ describe("RemoteLightClient", () => {
   let tip: TestBlock;
 
   before(async () => {
-    const founded = await worldWithCommittee(await network.create());
+    const founded = await worldWithCommittee(await createChain());
     first = founded.first;
     second = await nextCommittee(founded.world);
     tip = await blockOn(founded.world, GENESIS, { height: 5n });
@@ -342,7 +342,7 @@ describe("RemoteLightClient", () => {
 describe("RemoteLightClient: responses from real L1 nodes", () => {
   for (const node of vectors.nodes) {
     it(`REMOTE-4, REMOTE-5: accepts the proofs of ${node.source}`, async () => {
-      const { ethers } = await network.create();
+      const { ethers } = await createChain();
       const { stakeTable, lightClient, committee } = vectors;
       const l1Block = await ethers.deployContract("L1BlockDouble");
       const l1 = { l1Block: l1Block.target, chainId: 1, stakeTable, lightClient, unbonding: 21n * DAY };

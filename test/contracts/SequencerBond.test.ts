@@ -1,11 +1,11 @@
 import { expect } from "chai";
 import { concat, encodeRlp, getBytes, keccak256, toBeArray, toBeHex, type Signer, Wallet, ZeroHash } from "ethers";
-import { network } from "hardhat";
 import type { HardhatEthers, HardhatEthersSigner } from "@nomicfoundation/hardhat-ethers/types";
 import type { NetworkHelpers } from "@nomicfoundation/hardhat-network-helpers/types";
 import { beforeEach, describe, it } from "mocha";
 
 import type { DevelopmentToken, OpStackDouble, SequencerBond } from "../../types/ethers-contracts/index.js";
+import { createChain } from "./support/chain.ts";
 import { word } from "./support/header.ts";
 
 const DAY = 86_400n;
@@ -62,7 +62,7 @@ describe("SequencerBond", () => {
   });
 
   beforeEach(async () => {
-    const connection = await network.create();
+    const connection = await createChain();
     ({ ethers, networkHelpers: helpers } = connection);
     const signers = await ethers.getSigners();
     [owner, beneficiary, reporter] = signers as [HardhatEthersSigner, HardhatEthersSigner, HardhatEthersSigner];

@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import fc from "fast-check";
-import { network } from "hardhat";
 
 import { keyPair, NO_SIGNATURE, signatureWords } from "./support/bls.ts";
+import { createChain, gasBar } from "./support/chain.ts";
 import { evidence, FORK, signStatement, statement, type TestStatement } from "./support/evidence.ts";
 import { word } from "./support/header.ts";
 import {
@@ -20,7 +20,7 @@ import {
   type World,
 } from "./support/world.ts";
 
-const connection = await network.create();
+const connection = await createChain();
 const { ethers, networkHelpers: helpers } = connection;
 const [operator, reporter] = await accountsOf(ethers);
 const keys = Array.from({ length: 5 }, (_, index) => keyPair(`validator ${String(index)}`));
@@ -160,10 +160,10 @@ describe("Slasher", () => {
     expect(await slashedIds(world)).to.deep.equal([1, 2]);
   });
 
-  it("a pair of votes costs at most 405,000 gas", async () => {
+  it("a pair of votes costs at most 405,000 gas under Osaka", async () => {
     const { world } = await helpers.loadFixture(deploy);
     const sent = await world.slasher.slash(evidence(world, FORK, [first]));
     const { gasUsed = 0n } = (await sent.wait()) ?? {};
-    expect(gasUsed).to.be.lessThan(405_000n);
+    expect(gasUsed).to.be.lessThan(gasBar({ osaka: 405_000n, amsterdam: 630_000n }));
   });
 });

@@ -1,10 +1,10 @@
 import { expect } from "chai";
 import { concat, hexlify, keccak256, toBeHex, ZeroHash } from "ethers";
 import fc from "fast-check";
-import { network } from "hardhat";
 import { beforeEach, describe, it } from "mocha";
 
 import type { Swaps } from "../../types/ethers-contracts/index.js";
+import { createChain } from "./support/chain.ts";
 import { word } from "./support/header.ts";
 import { AMOUNT, closedProof, openMarket, presence, SECRET, termsOf, type Terms } from "./support/swaps.ts";
 import { DAY, EPOCH_LENGTH, finalize, headerNow } from "./support/world.ts";
@@ -12,7 +12,7 @@ import { DAY, EPOCH_LENGTH, finalize, headerNow } from "./support/world.ts";
 const UNTIL = 150n;
 const HANDOVER = 200n;
 const STATES = { none: 0n, locked: 1n, released: 2n, refunded: 3n };
-const connection = await network.create();
+const connection = await createChain();
 const market = await openMarket(connection);
 const { world, escrows, taker, maker, stranger } = market;
 const [escrow] = escrows;

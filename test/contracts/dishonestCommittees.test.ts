@@ -1,6 +1,5 @@
 import { expect } from "chai";
 import { concat, toBeHex, ZeroHash } from "ethers";
-import { network } from "hardhat";
 import { before, beforeEach, describe, it } from "mocha";
 
 import type { ConfirmationVerifier } from "../../types/ethers-contracts/index.js";
@@ -19,6 +18,7 @@ import {
   resumption,
   type TestBlock,
 } from "./support/branch.ts";
+import { createChain } from "./support/chain.ts";
 import { digestOf, hashHeader, word } from "./support/header.ts";
 import {
   checkpointOf,
@@ -42,7 +42,7 @@ describe("attacks on the light client", () => {
   let second: TestCommittee;
 
   before(async () => {
-    const founded = await worldWithCommittee(await network.create());
+    const founded = await worldWithCommittee(await createChain());
     first = founded.first;
     second = await nextCommittee(founded.world);
     verifier = await founded.world.ethers.deployContract("ConfirmationVerifier", [founded.world.lightClient.target]);

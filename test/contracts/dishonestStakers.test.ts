@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { concat } from "ethers";
-import { network } from "hardhat";
 
 import { type KeyPair, keyPair, pack, sign, signatureWords } from "./support/bls.ts";
+import { createChain, gasBar } from "./support/chain.ts";
 import { evidence, FORK, signStatement } from "./support/evidence.ts";
 import { digestOf } from "./support/header.ts";
 import {
@@ -24,7 +24,7 @@ import {
 
 /** The attacks on stake and slashing listed in `docs/spec/attacks.md`, each with real evidence. */
 
-const connection = await network.create();
+const connection = await createChain();
 const { ethers, networkHelpers: helpers } = connection;
 const [operator, attacker, reporter] = await accountsOf(ethers);
 const YEAR = 365n * DAY;
@@ -271,12 +271,12 @@ describe("attacks on the committee", () => {
       expect(members.map((member) => member.id)).to.deep.equal([...others, id, 100]);
     });
 
-    it("nobody can make a rotation cost more than 680,000 gas", async () => {
+    it("nobody can make a rotation cost more than 680,000 gas under Osaka", async () => {
       const { table } = await helpers.loadFixture(deployFull);
       await table.rotate();
       await helpers.time.increase(DAY);
       const { gasUsed = 0n } = (await (await table.rotate()).wait()) ?? {};
-      expect(gasUsed).to.be.lessThan(680_000n);
+      expect(gasUsed).to.be.lessThan(gasBar({ osaka: 680_000n, amsterdam: 870_000n }));
     });
   });
 });

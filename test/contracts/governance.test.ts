@@ -2,7 +2,8 @@ import { readFileSync } from "node:fs";
 
 import { expect } from "chai";
 import { FunctionFragment } from "ethers";
-import { network } from "hardhat";
+
+import { createChain } from "./support/chain.ts";
 
 const CONTRACTS = [
   ...["StakeTable", "Slasher", "L1LightClient", "ConfirmationVerifier", "Outages", "Leases"],
@@ -11,7 +12,7 @@ const CONTRACTS = [
 
 describe("governance", () => {
   it("GOV-1: governance.md names every function that changes state", async () => {
-    const { ethers } = await network.create();
+    const { ethers } = await createChain();
     const built = new Set<string>();
     for (const name of CONTRACTS) {
       const { interface: abi } = await ethers.getContractFactory(name);

@@ -1,9 +1,9 @@
 import { expect } from "chai";
 import type { ContractTransactionResponse } from "ethers";
 import fc from "fast-check";
-import { network } from "hardhat";
 
 import { keyPair, type KeyPair } from "./support/bls.ts";
+import { createChain } from "./support/chain.ts";
 import * as Model from "./support/stakeModel.ts";
 import {
   accountsOf,
@@ -27,7 +27,7 @@ const WALKS = Number(process.env.CREMA_CAMPAIGN_RUNS ?? 6);
 const STEPS = Number(process.env.CREMA_CAMPAIGN_ACTIONS ?? 80);
 const SEED = Number(process.env.CREMA_CAMPAIGN_SEED ?? 1);
 
-const connection = await network.create();
+const connection = await createChain();
 const { ethers, networkHelpers: helpers } = connection;
 const accounts = await accountsOf(ethers);
 const [operator, , , reporter] = accounts;

@@ -1,10 +1,10 @@
 import { expect } from "chai";
 import fc from "fast-check";
-import { network } from "hardhat";
 import { describe, it } from "mocha";
 
 import { advance, blockOn, forkAt, worldWithCommittee, GENESIS, nextCommittee, resumption } from "./support/branch.ts";
 import type { TestBlock } from "./support/branch.ts";
+import { createChain } from "./support/chain.ts";
 import type { L1View } from "./support/l1View.ts";
 import { adoption, deployRemote, learnAndInstall, note, type Remote, viewL1 } from "./support/remote.ts";
 import { checkpointOf, commitmentOf, DAY, EPOCH_LENGTH, type TestCommittee, type World } from "./support/world.ts";
@@ -128,7 +128,7 @@ class Walk {
 
 describe("RemoteLightClient: recovery", () => {
   it("REMOTE-3: the client recovers from any sequence of halts, freezes and stale L1 views", async () => {
-    const founded = await worldWithCommittee(await network.create());
+    const founded = await worldWithCommittee(await createChain());
     const { world, first } = founded;
     const tip = await blockOn(world, GENESIS, { height: 1n });
     await advance(world, first, tip);

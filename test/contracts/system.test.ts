@@ -1,7 +1,6 @@
 import { expect } from "chai";
 import fc from "fast-check";
 import { ZeroHash } from "ethers";
-import { network } from "hardhat";
 import { describe, it } from "mocha";
 
 import {
@@ -14,6 +13,7 @@ import {
   type TestBlock,
 } from "./support/branch.ts";
 import { keyPair } from "./support/bls.ts";
+import { createChain } from "./support/chain.ts";
 import { evidence, FORK } from "./support/evidence.ts";
 import { hashHeader, structHash, type TestHeader } from "./support/header.ts";
 import {
@@ -44,7 +44,7 @@ const EPOCH = 4n;
 const TRUST = 14n * DAY;
 const CAPACITY = 1_000_000n;
 const PRICE = 50n * TOKENS * 10n ** 9n;
-const connection = await network.create();
+const connection = await createChain();
 const { ethers, networkHelpers: helpers } = connection;
 const now = async (): Promise<bigint> => BigInt(await helpers.time.latest());
 

@@ -322,7 +322,8 @@ describe("a staker using only the CLI", () => {
       const response = await realFetch(url, init);
       if (typeof init?.body !== "string" || !init.body.includes("eth_sendRawTransaction")) return response;
       broadcasts += 1;
-      if (broadcasts === 1) throw new TypeError("fetch failed");
+      // The client repeats a broadcast after most failures, but not after this status.
+      if (broadcasts === 1) return new Response("", { status: 413 });
       await provider.send("evm_mine", []);
       return response;
     });

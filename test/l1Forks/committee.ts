@@ -44,6 +44,7 @@ interface Options {
 }
 
 const STAKE = parseEther("200");
+const CALLS_PER_BLOCK = 20n;
 const INSTALL_MS_MAX = 180_000;
 const POLL_MS = 500;
 
@@ -51,11 +52,12 @@ function say(text: string): void {
   process.stderr.write(`${text}\n`);
 }
 
-/** Sends calls of one kind without waiting for each block. The first one writes the most new state, so its estimate serves all. */
+/** Sends calls without waiting for each block. An estimate would miss the calls before it, so each gets a share of a block. */
 async function sendAll(wallet: Wallet, calls: readonly Promise<TransactionRequest>[]): Promise<void> {
   const requests = await Promise.all(calls);
   const first = await wallet.populateTransaction(expectPresent(requests[0], "a call"));
-  const terms = { ...first, gasLimit: 2n * BigInt(first.gasLimit ?? 0) };
+  const block = expectPresent((await wallet.provider?.getBlock("latest")) ?? undefined, "the newest block");
+  const terms = { ...first, gasLimit: block.gasLimit / CALLS_PER_BLOCK };
   const sent = [];
   for (const [index, request] of requests.entries()) {
     sent.push(await wallet.sendTransaction({ ...terms, ...request, nonce: Number(first.nonce) + index }));

@@ -35,7 +35,7 @@ export interface ChainBlock {
   readonly transactions: readonly Mined[];
 }
 
-/** A development chain on ethereumjs. Unlike Hardhat's network and anvil, it prices state as Glamsterdam does (EIP-8037). */
+/** A development chain on ethereumjs. anvil cannot run Glamsterdam, and Hardhat's network has only some of its rules. */
 export class EvmChain {
   readonly common: Common;
   readonly vm: VM;
@@ -43,7 +43,6 @@ export class EvmChain {
   /** Seconds that the chain's clock is ahead of this machine's. */
   aheadSeconds = 0n;
   nextTime: bigint | undefined;
-  nextRandomness: string | undefined;
 
   private constructor(vm: VM, blocks: ChainBlock[]) {
     this.vm = vm;
@@ -165,7 +164,7 @@ export class EvmChain {
       gasLimit: BLOCK_GAS,
       baseFeePerGas: BASE_FEE,
       coinbase: createAddressFromString(ZeroAddress),
-      mixHash: getBytes(this.nextRandomness ?? parent),
+      mixHash: getBytes(parent),
     };
     return createBlock({ header }, { common: this.common, skipConsensusFormatValidation: true });
   }
@@ -180,7 +179,7 @@ export class EvmChain {
     const block = this.#blockOf(pending.header.timestamp, await this.vm.stateManager.getStateRoot());
     this.blocks.push({ block, hash: hexlify(block.hash()), transactions });
     if (this.nextTime !== undefined) this.aheadSeconds = this.nextTime - wallSeconds();
-    [this.nextTime, this.nextRandomness] = [undefined, undefined];
+    this.nextTime = undefined;
     return transactions;
   }
 

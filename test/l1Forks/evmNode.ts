@@ -12,7 +12,7 @@ import { messageOf } from "../../src/runtime/errors.ts";
 import { BASE_FEE, CHAIN_ID, type ChainBlock, type EvmChain, type Message, type Mined } from "./evmChain.ts";
 import { blockJson, logsJson, receiptJson, transactionJson } from "./evmJson.ts";
 
-/** The JSON-RPC methods of a development node, as far as the commands and the contract tests use them. */
+/** The JSON-RPC methods of a development node, as far as the commands and `npm run gas` use them. */
 
 export type Request = (call: { readonly method: string; readonly params?: unknown }) => Promise<unknown>;
 type Method = (...params: readonly unknown[]) => unknown;
@@ -150,41 +150,22 @@ function readMethods(chain: EvmChain): Record<string, Method> {
 
 function writeMethods(chain: EvmChain): Record<string, Method> {
   const snapshots: (() => Promise<void>)[] = [];
-  let waiting: TypedTransaction[] = [];
-  let isAutomatic = true;
-  const mine = (): Promise<readonly Mined[]> => {
-    const taken = waiting;
-    waiting = [];
-    return chain.mine(taken);
-  };
   /** Like Hardhat's network, this mines a transaction that reverts, and then reports the error. */
   const send = async (transaction: TypedTransaction): Promise<string> => {
-    waiting.push(transaction);
-    if (isAutomatic) succeeded((await mine()).at(-1)?.result);
+    succeeded((await chain.mine([transaction]))[0]?.result);
     return hexlify(transaction.hash());
   };
   return {
     eth_sendRawTransaction: (raw) => send(createTxFromRLP(getBytes(text.parse(raw)), { common: chain.common })),
     eth_sendTransaction: async (request) => {
       const message = messageSchema.parse(request);
-      const own = waiting.filter((each) => each.getSenderAddress().toString() === message.from.toLowerCase());
-      return send(chain.unsigned(message, (await chain.account(message.from)).nonce + BigInt(own.length)));
+      return send(chain.unsigned(message, (await chain.account(message.from)).nonce));
     },
-    evm_setAutomine: (isOn) => (isAutomatic = isOn === true),
-    evm_mine: async () => (await mine()).length,
-    hardhat_mine: async (blocks = 1, interval = 1) => {
-      await mine();
-      for (let count = 1n; count < integer.parse(blocks); count++) {
-        chain.nextTime = chain.head.block.header.timestamp + integer.parse(interval);
-        await mine();
-      }
+    evm_mine: async () => (await chain.mine([])).length,
+    hardhat_mine: async (blocks = 1) => {
+      for (let count = 0n; count < integer.parse(blocks); count++) await chain.mine([]);
     },
-    evm_increaseTime: (seconds) => String((chain.aheadSeconds += integer.parse(seconds))),
     evm_setNextBlockTimestamp: (time) => String((chain.nextTime = integer.parse(time))),
-    hardhat_setPrevRandao: (value) => (chain.nextRandomness = text.parse(value)),
-    hardhat_setBalance: (address, wei) => chain.setBalance(text.parse(address), integer.parse(wei)),
-    // Every account can send without its key.
-    hardhat_impersonateAccount: () => true,
     evm_snapshot: async () => toQuantity(snapshots.push(await chain.snapshot())),
     evm_revert: async (id) => {
       const restore = snapshots[Number(id) - 1];

@@ -1,7 +1,6 @@
 import { expect } from "chai";
 import { ZeroAddress } from "ethers";
 import fc from "fast-check";
-import { network } from "hardhat";
 import { before, beforeEach, describe, it } from "mocha";
 
 import { NO_SIGNATURE, sign, signatureWords } from "../support/bls.ts";
@@ -14,6 +13,7 @@ import {
   nextCommittee,
   remember,
 } from "../support/branch.ts";
+import { createChain } from "../support/chain.ts";
 import { digestOf, hashHeader, type TestHeader, word } from "../support/header.ts";
 import {
   absentBitmap,
@@ -40,7 +40,7 @@ describe("L1LightClient: advance", () => {
   before(async () => {
     // Members 0 and 1 have exactly a quorum, members 1 to 3 have one unit of weight less.
     const founded = await worldWithCommittee(
-      await network.create(),
+      await createChain(),
       [65_535n, 65_534n, 32_767n, 32_767n].map((w) => 4n * w),
     );
     first = founded.first;
@@ -68,7 +68,7 @@ describe("L1LightClient: advance", () => {
   });
 
   it("LC-34: needs committee 1 to exist and to be installed", async () => {
-    const empty = await deployWorld(await network.create());
+    const empty = await deployWorld(await createChain());
     const header = await headerNow(empty, { height: 1n });
     await expect(advance(empty, first, { header }))
       .to.be.revertedWithCustomError(empty.lightClient, "LightClientNotInstalled")

@@ -1,6 +1,5 @@
 import { expect } from "chai";
 import { ZeroHash } from "ethers";
-import { network } from "hardhat";
 import { before, beforeEach, describe, it } from "mocha";
 
 import { sign, signatureWords } from "../support/bls.ts";
@@ -16,6 +15,7 @@ import {
   remember,
   type TestBlock,
 } from "../support/branch.ts";
+import { createChain } from "../support/chain.ts";
 import { digestOf, type TestHeader, word } from "../support/header.ts";
 import { certify, DAY, finalize, LATEST, revertsIn, type TestCommittee, type World } from "../support/world.ts";
 
@@ -26,7 +26,7 @@ describe("L1LightClient: freeze", () => {
   let second: TestCommittee;
 
   before(async () => {
-    const founded = await worldWithCommittee(await network.create());
+    const founded = await worldWithCommittee(await createChain());
     first = founded.first;
     second = await nextCommittee(founded.world);
     restore = await remember(founded.world);

@@ -1,10 +1,10 @@
 import { expect } from "chai";
 import { concat, dataSlice, toBeHex } from "ethers";
-import { network } from "hardhat";
 import { before, beforeEach, describe, it } from "mocha";
 
 import { keyPair } from "../support/bls.ts";
 import { advance, blockOn, worldWithCommittee, GENESIS, nextCommittee, remember } from "../support/branch.ts";
+import { createChain } from "../support/chain.ts";
 import {
   commitmentOf,
   finalize,
@@ -41,7 +41,7 @@ describe("L1LightClient: install", () => {
   let second: TestCommittee;
 
   before(async () => {
-    const founded = await worldWithCommittee(await network.create());
+    const founded = await worldWithCommittee(await createChain());
     first = founded.first;
     const { stakeTable } = founded.world;
     const id = await register(founded.world, "a fifth");

@@ -1,6 +1,5 @@
 import { expect } from "chai";
 import { concat, keccak256 } from "ethers";
-import { network } from "hardhat";
 import { before, beforeEach, describe, it } from "mocha";
 
 import {
@@ -15,6 +14,7 @@ import {
   resumption,
   type TestBlock,
 } from "../support/branch.ts";
+import { createChain } from "../support/chain.ts";
 import { hashHeader, type TestHeader, word } from "../support/header.ts";
 import { leafOf } from "../support/merkle.ts";
 import {
@@ -43,7 +43,7 @@ describe("L1LightClient: resume", () => {
   let fourth: TestCommittee;
 
   before(async () => {
-    const founded = await worldWithCommittee(await network.create());
+    const founded = await worldWithCommittee(await createChain());
     first = founded.first;
     const before = founded.world;
     await nextCommittee(before);
@@ -65,7 +65,7 @@ describe("L1LightClient: resume", () => {
   const above = (fields: Partial<TestHeader> & { height: bigint }) => blockOn(world, last.branch, fields);
 
   it("FINAL-3: is refused while the client can advance", async () => {
-    const { world: running, first: only } = await worldWithCommittee(await network.create());
+    const { world: running, first: only } = await worldWithCommittee(await createChain());
     const from = await blockOn(running, GENESIS, { height: 5n });
     await nextCommittee(running);
     const second = await nextCommittee(running);

@@ -1,9 +1,9 @@
 import { expect } from "chai";
 import { dataSlice, ZeroAddress, ZeroHash } from "ethers";
-import { network } from "hardhat";
 import { before, beforeEach, describe, it } from "mocha";
 
 import { advance, forkAt, worldWithCommittee, nextCommittee, remember } from "../support/branch.ts";
+import { createChain } from "../support/chain.ts";
 import {
   commitmentOf,
   DAY,
@@ -23,7 +23,7 @@ describe("L1LightClient: state", () => {
   let second: TestCommittee;
 
   before(async () => {
-    const founded = await worldWithCommittee(await network.create());
+    const founded = await worldWithCommittee(await createChain());
     first = founded.first;
     second = await nextCommittee(founded.world);
     restore = await remember(founded.world);

@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { dataSlice, keccak256, toBeHex } from "ethers";
-import { network } from "hardhat";
 
 import { keyPair } from "../support/bls.ts";
+import { createChain } from "../support/chain.ts";
 import {
   accountsOf,
   addValidators,
@@ -16,7 +16,7 @@ import {
   TOKENS,
 } from "../support/world.ts";
 
-const connection = await network.create();
+const connection = await createChain();
 const { ethers, networkHelpers: helpers } = connection;
 
 /** Five validators, all with seats. */

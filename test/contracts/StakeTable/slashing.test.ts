@@ -1,7 +1,7 @@
 import { expect } from "chai";
-import { network } from "hardhat";
 
 import { keyPair } from "../support/bls.ts";
+import { createChain } from "../support/chain.ts";
 import {
   accountsOf,
   addValidators,
@@ -14,7 +14,7 @@ import {
   U,
 } from "../support/world.ts";
 
-const connection = await network.create();
+const connection = await createChain();
 const { ethers, networkHelpers: helpers } = connection;
 const [operator, reporter] = await accountsOf(ethers);
 const PERCENT = TOKENS / 100n;

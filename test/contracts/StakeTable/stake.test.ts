@@ -1,11 +1,11 @@
 import { expect } from "chai";
 import { Signature, ZeroAddress } from "ethers";
-import { network } from "hardhat";
 
 import { keyPair } from "../support/bls.ts";
+import { createChain } from "../support/chain.ts";
 import { accountsOf, addValidators, deployWorld, rotate, TOKENS, U, type World } from "../support/world.ts";
 
-const connection = await network.create();
+const connection = await createChain();
 const { ethers, networkHelpers: helpers } = connection;
 const [operator, alice, bob] = await accountsOf(ethers);
 

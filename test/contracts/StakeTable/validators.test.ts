@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { encodeBytes32String, ZeroAddress, ZeroHash } from "ethers";
-import { network } from "hardhat";
 
 import { keyPair, NO_SIGNATURE } from "../support/bls.ts";
+import { createChain } from "../support/chain.ts";
 import {
   accountsOf,
   addValidators,
@@ -16,7 +16,7 @@ import {
 } from "../support/world.ts";
 
 const [name, website] = ["Old Ferry", "oldferry.example"].map(encodeBytes32String) as [string, string];
-const connection = await network.create();
+const connection = await createChain();
 const { ethers, networkHelpers: helpers } = connection;
 const [operator, stranger] = await accountsOf(ethers);
 

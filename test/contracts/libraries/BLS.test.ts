@@ -2,7 +2,6 @@ import { bls12_381 } from "@noble/curves/bls12-381.js";
 import { expect } from "chai";
 import { concat, dataSlice, hexlify, keccak256, toBeHex, toUtf8Bytes, ZeroHash } from "ethers";
 import fc from "fast-check";
-import { network } from "hardhat";
 import { before, describe, it } from "mocha";
 
 import type { BLSHarness } from "../../../types/ethers-contracts/index.js";
@@ -20,6 +19,7 @@ import {
   signatureWords,
   type SignatureWords,
 } from "../support/bls.ts";
+import { createChain } from "../support/chain.ts";
 
 const { G1, G2 } = bls12_381;
 const { Fp } = bls12_381.fields;
@@ -110,7 +110,7 @@ describe("BLS", () => {
   const signature = signatureWords(sign([key], digest));
 
   before(async () => {
-    const { ethers } = await network.create();
+    const { ethers } = await createChain();
     harness = await ethers.deployContract("BLSHarness");
   });
 

@@ -1,9 +1,9 @@
 import { expect } from "chai";
 import { concat, hexlify, keccak256, toBeHex } from "ethers";
 import fc from "fast-check";
-import { network } from "hardhat";
 
 import type { TypesHarness } from "../../../types/ethers-contracts/index.js";
+import { createChain } from "../support/chain.ts";
 import { leafOf, pathOf, rootOf } from "../support/merkle.ts";
 
 const leaves = fc.array(
@@ -20,7 +20,7 @@ describe("Merkle", () => {
   const at = (index: number): string => tree[index] ?? "0x";
 
   before(async () => {
-    const { ethers } = await network.create();
+    const { ethers } = await createChain();
     harness = await ethers.deployContract("TypesHarness");
   });
 

@@ -3,7 +3,6 @@ import { readFileSync } from "node:fs";
 import { expect } from "chai";
 import { keccak256, toUtf8Bytes, ZeroHash } from "ethers";
 import fc from "fast-check";
-import { network } from "hardhat";
 import { before, describe, it } from "mocha";
 
 import { hashFromBytes } from "../../../src/crypto/hash.ts";
@@ -14,6 +13,7 @@ import * as Resume from "../../../src/protocol/Resume.ts";
 import { CommitteeId, Epoch, View } from "../../../src/protocol/scalars.ts";
 import type { TypesHarness } from "../../../types/ethers-contracts/index.js";
 import { header as anyHeader } from "../../support/arbitraries.ts";
+import { createChain } from "../support/chain.ts";
 import { structHash, type TestHeader, word } from "../support/header.ts";
 
 /** These vectors are shared with the TypeScript tests. */
@@ -92,7 +92,7 @@ describe("types", () => {
   let separator: string;
 
   before(async () => {
-    const { ethers } = await network.create();
+    const { ethers } = await createChain();
     harness = await ethers.deployContract("TypesHarness");
     const domains = readVectors("domain") as { value: DomainValue; separator: string }[];
     separator = domains.find(({ value }) => value.salt !== undefined)?.separator ?? "";
