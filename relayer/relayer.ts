@@ -211,11 +211,7 @@ export class Relayer {
     });
     await ports.l1Client.endpoints.head();
     if (this.#refusal !== undefined) throw new Error(`failed to acquire the key lock: ${messageOf(this.#refusal)}`);
-    if (!this.isActive()) {
-      // A standby runs no rounds, which would show whether the nodes respond.
-      await ports.nodes.newest();
-      return;
-    }
+    if (!this.isActive()) return;
     const failing = this.#failures.describe();
     if (failing !== undefined) throw new Error(failing);
     if (clock.monotonicMs() - this.#decidedMs > IDLE_MS)
