@@ -5,6 +5,7 @@ import { measuredSigner } from "../../relayer/keys/measuredSigner.ts";
 import { createMetrics, type Metrics } from "../../relayer/metrics/metrics.ts";
 import type { State } from "../../relayer/duties/duty.ts";
 import { ZERO_HASH } from "../../src/crypto/hash.ts";
+import { Endpoints } from "../../src/l1/endpoints.ts";
 import { CommitteeId, Epoch, Height } from "../../src/protocol/scalars.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import { TestChain } from "./support/chain.ts";
@@ -53,6 +54,17 @@ describe("relayer metrics", () => {
     // No node answers.
     expect(await ageOf({ ...stateAt(9n, 9n, 0n), final: [] }, 2_110)).toBe(line(2_000));
     expect(await age(9n, 10n, 120, 119)).toBe(line(0));
+  });
+
+  it("two endpoints on one host have a series each, without their secrets", async () => {
+    const urls = ["https://a.example/secret-1", "https://b.example/secret-2", "https://a.example/secret-3"];
+    const metrics = createMetrics();
+    metrics.endpoints(new Endpoints({ urls, chainId: 1n, timeoutMs: 1, clock: manualClock() }).health());
+    expect(await valuesOf(metrics, "crema_relayer_endpoint_up")).toEqual(
+      ["a.example#1", "b.example", "a.example#3"].map(
+        (name) => `crema_relayer_endpoint_up{endpoint="https://${name}"} 1`,
+      ),
+    );
   });
 
   it("gas used is measured against the gas limit", async () => {
