@@ -77,10 +77,10 @@ export function createPorts(config: RelayerConfig, signer: CheckedSigner, clock:
     ...{ urls: config.l1Urls, chainId, finality: config.l1Finality, timeoutMs: config.l1TimeoutMs, agreement: true },
     ...{ clock, logger },
   });
-  const l1 = createL1Reader(book, l1Client.provider);
   const cacheFile = join(config.dataDir, "l1-events");
   const snapshot = config.l1Snapshot === null ? {} : { snapshotFile: config.l1Snapshot };
   const stake = createStakeState({ client: l1Client, book, cacheFile, logger, ...snapshot });
+  const l1 = createL1Reader(book, l1Client.provider, stake);
   const nodes = createNodes({ urls: config.nodeUrls, timeoutMs: config.nodeTimeoutMs, logger });
   return {
     ...{ book, l1Client, signer, stake, reader: l1 },
@@ -152,7 +152,7 @@ function createRemotePorts(
     ...{ clock, logger },
   });
   const book = { ...l1Book, lightClient: remoteBook.lightClient, deployedAtBlock: remoteBook.deployedAtBlock };
-  const l1 = createL1Reader(l1Book, l1Client.provider);
+  const l1 = createL1Reader(l1Book, l1Client.provider, stake);
   const remote = createRemoteReader(remoteBook, client, stake);
   const view = {
     ...{ remote, ask: askForProofs(l1Client), lightClient: l1Book.lightClient },
