@@ -100,6 +100,11 @@ export class Sender {
     return this.#slots.size;
   }
 
+  /** Why the node did not accept the next transaction to be mined, if it did not. */
+  get fault(): RpcFault | undefined {
+    return this.#slots.get(this.#sight.nonce)?.fault;
+  }
+
   /** The gas that the account must be able to pay for, to finish its open swaps. */
   get gasReserve(): bigint {
     return max(RESERVE_CALLS * this.#callGasMax, RESERVE_TRANSFERS * (this.#transferGas ?? 0n));
