@@ -23,7 +23,7 @@ function stateAt(l1Height: bigint, height: bigint, timestamp: bigint): State {
   chain.grow(1);
   const newest = expectPresent(chain.newest(), "a block");
   return {
-    head: { number: 1n, time: 1n },
+    head: { number: 1n, time: 1n, gasLimit: 0n },
     client: { ...position, trustedUntil: 1n, freshAt: 1n, frozen: false },
     newestCommittee: CommitteeId(1n),
     final: [{ ...newest, header: { ...newest.header, height: Height(height), timestamp } }],
