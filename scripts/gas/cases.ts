@@ -20,8 +20,8 @@ import {
 
 export type Connection = Awaited<ReturnType<typeof network.create>>;
 
-/** Gas per transaction under Osaka rules, keyed by `<contract>.<function>/<shape>`. */
-export type Measurements = Record<string, { readonly osaka: number }>;
+/** Gas per transaction, keyed by `<contract>.<function>/<shape>`. */
+export type Measurements = Record<string, number>;
 
 const SIZE = 100;
 const CHANGED = 10;
@@ -29,10 +29,10 @@ const CHANGED = 10;
 const RING_SECONDS = 600;
 
 /** Returns the gas used by a successful transaction. */
-export async function gasOf(sent: Promise<TransactionResponse>): Promise<{ readonly osaka: number }> {
+export async function gasOf(sent: Promise<TransactionResponse>): Promise<number> {
   const receipt = await (await sent).wait();
   if (receipt?.status !== 1) throw new Error("the transaction failed");
-  return { osaka: Number(receipt.gasUsed) };
+  return Number(receipt.gasUsed);
 }
 
 /** Staking, committees, checkpoints and slashing, with a hundred validators. */

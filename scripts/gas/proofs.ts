@@ -55,12 +55,10 @@ export async function measureProofs(connection: Connection): Promise<Measurement
   return {
     [`ConfirmationVerifier.namespace/${shape}`]: await gasOf(world.operator.sendTransaction(namespaceCall)),
     [`ConfirmationVerifier.transaction/${shape}`]: await gasOf(world.operator.sendTransaction(transactionCall)),
-    [`Confirmation.namespace/${shape}/execution`]: {
-      osaka: Number(await caller.namespaceGas(blockProof, namespaceProof)),
-    },
-    [`Confirmation.transaction/${shape}/execution`]: {
-      osaka: Number(await caller.transactionGas(blockProof, namespaceProof, transactionProof)),
-    },
+    [`Confirmation.namespace/${shape}/execution`]: Number(await caller.namespaceGas(blockProof, namespaceProof)),
+    [`Confirmation.transaction/${shape}/execution`]: Number(
+      await caller.transactionGas(blockProof, namespaceProof, transactionProof),
+    ),
   };
 }
 
