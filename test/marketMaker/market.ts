@@ -115,7 +115,7 @@ export async function modelMarket(settings: Partial<typeof SETTINGS> = {}) {
   };
 }
 
-function rpcOf(chain: ModelChain): RpcClient {
+export function rpcOf(chain: ModelChain): RpcClient {
   const call: RpcClient["call"] = (method, params) => Promise.resolve().then(() => chain.answer(method, params, false));
   return {
     call,
@@ -127,7 +127,7 @@ function rpcOf(chain: ModelChain): RpcClient {
   };
 }
 
-function clientOf(crema: ModelCrema): MarketMakerPorts["client"] {
+export function clientOf(crema: ModelCrema): MarketMakerPorts["client"] {
   return {
     status: () => Promise.resolve({ height: crema.height } as Status),
     follow: async function* (_namespace, { from = Height(1n), skipsEmpty = false } = {}) {
