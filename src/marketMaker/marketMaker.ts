@@ -163,6 +163,8 @@ export class MarketMaker {
     for (const chain of chains.values()) {
       const { name, blockNumber } = chain;
       if (!chain.isAlive) problems.push(`the endpoint of ${name} has no new block after ${String(blockNumber)}`);
+      const { fault } = chain.sender;
+      if (fault !== undefined) problems.push(`the endpoint of ${name} does not accept transactions (${fault})`);
       if (!chain.hasGas) problems.push(`the account is low on ether on ${name}`);
       if (!this.isClientReady(chain)) problems.push(`the light client on ${name} is stale, frozen or behind`);
     }

@@ -8,6 +8,7 @@ import { ConfigError } from "../../src/config/configTable.ts";
 import { readMarketMakerConfig } from "../../src/marketMaker/config.ts";
 import { runMarketMaker } from "../../src/marketMaker/run.ts";
 import { LOSS_FILE, openSwapStore } from "../../src/marketMaker/swapStore.ts";
+import { RpcUnavailableError } from "../../src/opstack/rpc.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
 import { swapId } from "../../src/sdk/swapContract.ts";
 import { openDiskStore } from "../../src/storage/diskStore.ts";
@@ -118,6 +119,21 @@ describe("a market maker", () => {
     const moved = { ...swap, legs: [{ ...swap.legs[0], chainId: 3n }, swap.legs[1]] as const };
     await records.put({ ...record, id: swapId(moved), swap: moved });
     await expect(restart()).rejects.toMatchObject({ name: "ConfigError", message: expect.stringContaining("chain 3") });
+  });
+
+  it("names an endpoint that does not accept its transactions", async () => {
+    const { quote, run, south, problems } = await modelMarket();
+    const answer = south.answer.bind(south);
+    const refusing = vi.spyOn(south, "answer").mockImplementation((method, ...rest) => {
+      if (method === "eth_sendRawTransaction") throw new RpcUnavailableError("http://south", method, "HTTP 403");
+      return answer(method, ...rest);
+    });
+    await quote();
+    await run(1);
+    expect(problems()).toEqual([expect.stringContaining("south does not accept transactions")]);
+    refusing.mockRestore();
+    await run(2);
+    expect(problems()).toEqual([]);
   });
 
   it("names what keeps it from quoting", async () => {
