@@ -3,6 +3,9 @@ import type { L1Block } from "./l1Data.ts";
 import { L1DataError } from "./l1Errors.ts";
 import { mapInBatches } from "./ranges.ts";
 
+/** How many headers are read below the newest block of a range. No provider's node lags further behind. */
+export const LINKED_BLOCKS = 128n;
+
 /**
  * ETH-7: the blocks from number `from` to `top`, each the parent of the next. They are requested by number, several at a time.
  * A block that is not the parent of the next one is requested again by its hash.

@@ -7,11 +7,9 @@ import { EventFileError, type EventFile, type ReadBlock } from "./eventFile.ts";
 import { L1HistoryError, unlessDropped } from "./history.ts";
 import type { EventLog, L1Block } from "./l1Data.ts";
 import { L1DataError } from "./l1Errors.ts";
-import { linkedBlocks } from "./linkedBlocks.ts";
+import { LINKED_BLOCKS, linkedBlocks } from "./linkedBlocks.ts";
 import { compareWithState } from "./stateCheck.ts";
 
-/** How many headers are read below the newest finalized block. No provider's node lags further behind. */
-export const LINKED_BLOCKS = 128n;
 /** ETH-19: the events are compared with the contracts' state after more than this many blocks. */
 export const CHECK_BLOCKS = 128n;
 

@@ -6,6 +6,7 @@ import { applyLog, newestCheckpoint, readEvents, type Deployment, type Folds } f
 import { leasesAt, lightClientAt, stakeTableAt } from "./contracts.ts";
 import { isHistoryGone, unlessDropped } from "./history.ts";
 import { L1DataError } from "./l1Errors.ts";
+import { LINKED_BLOCKS, linkedBlocks } from "./linkedBlocks.ts";
 import { mapInBatches } from "./ranges.ts";
 import { committeeOf } from "./stakeTableFold.ts";
 
@@ -43,16 +44,20 @@ type Difference = string | undefined;
  * state of the final block, so the events of the newer blocks are applied to a copy, which is compared at the head.
  */
 export async function compareWithState(deployment: Deployment, claim: Claim): Promise<Difference> {
-  // A reorg near the head can cause a difference once.
-  return (await compareAtHead(deployment, claim)) && (await compareAtHead(deployment, claim));
+  // A reorg near the head can cause a difference once. A lagging node that omits the newest events causes one every
+  // time, so the second attempt also reads the headers that reveal such events (ETH-18).
+  return (await compareAtHead(deployment, claim, 0n)) && (await compareAtHead(deployment, claim, LINKED_BLOCKS));
 }
 
-async function compareAtHead(deployment: Deployment, claim: Claim): Promise<Difference> {
+/** `headers` is how many of the newest headers are read at most. */
+async function compareAtHead(deployment: Deployment, claim: Claim, headers: bigint): Promise<Difference> {
   const head = await deployment.client.latestBlock();
   if (head.number + 1n < claim.next) {
     throw new L1DataError(`an L1 endpoint lags: its newest block is ${String(head.number)}`);
   }
-  const recent = { from: claim.next, to: head.number };
+  const oldest = head.number - headers + 1n;
+  const blocks = await linkedBlocks(deployment.client, head, oldest > claim.next ? oldest : claim.next);
+  const recent = { from: claim.next, to: head.number, blocks };
   const folds = structuredClone(claim.folds);
   for await (const { found } of readEvents(deployment, recent)) {
     try {

@@ -8,9 +8,19 @@ import { toHash } from "../../src/crypto/hash.ts";
 import { contractInterface } from "../../src/l1/contracts.ts";
 import { FinalizedState, HASHES_MAX } from "../../src/l1/finalizedState.ts";
 import { L1DataError } from "../../src/l1/l1Errors.ts";
-import { CHECK_BLOCKS, LINKED_BLOCKS } from "../../src/l1/reading.ts";
+import { LINKED_BLOCKS } from "../../src/l1/linkedBlocks.ts";
+import { CHECK_BLOCKS } from "../../src/l1/reading.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
-import { book, connectTo, FakeL1, historyFrom, rangeLimit, type Dropping, type FakeEndpoint } from "./fakeL1.ts";
+import {
+  book,
+  connectTo,
+  FakeL1,
+  historyFrom,
+  rangeLimit,
+  type Dropping,
+  type FakeEndpoint,
+  type LogFilter,
+} from "./fakeL1.ts";
 import { TRUST_PERIOD } from "./fakeState.ts";
 
 const hashOf = (byte: string): ReturnType<typeof toHash> => toHash(`0x${byte.repeat(32)}`);
@@ -432,6 +442,27 @@ describe("ETH-19: an endpoint that has dropped history", () => {
     endpoint.behave = (method, [, at]) =>
       method === "eth_call" && at !== "latest" ? { error: { code: -32000, message: "missing trie node" } } : undefined;
     expect(await stateOver().advance()).toBe(true);
+  });
+
+  it("is not assumed of a first endpoint that is a few blocks behind the second", async () => {
+    begin();
+    l1.mine(200);
+    l1.depth = 64n;
+    const reached = l1.head;
+    l1.emit("L1LightClient", "CheckpointAdvanced", [9, hashOf("09")]);
+    l1.register(4);
+    const error = { code: -32000, message: "unknown block" };
+    endpoint.behave = (method, [first, second]) => {
+      if (method === "eth_getBlockByNumber" && first === "latest") return { result: l1.block(reached) };
+      if (method === "eth_call") return Number(second) > reached ? { error } : undefined;
+      if (method !== "eth_getLogs") return undefined;
+      const filter = first as LogFilter;
+      if (filter.blockHash !== undefined) return { error };
+      return { result: l1.logs({ ...filter, toBlock: String(Math.min(Number(filter.toBlock), Number(reached))) }) };
+    };
+    const state = stateOver([endpoint, await l1.endpoint()]);
+    expect(await state.advance()).toBe(true);
+    expect(state.stake.validators.size).toBe(3);
   });
 
   it("events that are not final yet are no difference from the state, and stay invisible", async () => {

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
 import { toHash } from "../../src/crypto/hash.ts";
 import { fromHex } from "../../src/codec/hex.ts";
-import { LINKED_BLOCKS } from "../../src/l1/reading.ts";
+import { LINKED_BLOCKS } from "../../src/l1/linkedBlocks.ts";
 import { L1Follower } from "../../src/l1/l1Follower.ts";
 import { isL1Unavailable } from "../../src/l1/l1Errors.ts";
 import type { L1Client } from "../../src/l1/l1Client.ts";
