@@ -169,6 +169,8 @@ export class FinalizedState {
         const events = await readEventFile(file, book);
         const reading = readingOf(book, events, origin);
         if (origin === "cache") this.#saved = events.number;
+        // A running node is here because it has missed events, and its cache may lack them too.
+        reading.isSuspect = this.#block !== undefined;
         return reading;
       } catch (error) {
         if (origin === "snapshot" || codeOf(error) !== "ENOENT") this.#failed(origin, error);

@@ -22,6 +22,8 @@ export interface Reading {
   last: ReadBlock | undefined;
   /** The block at which the events last matched the contracts' state. Undefined for a snapshot that was never checked. */
   checked: bigint | undefined;
+  /** Whether the next comparison with the state is due at once. */
+  isSuspect: boolean;
 }
 
 /** ETH-6: L1 no longer has the last block that was read. */
@@ -29,7 +31,7 @@ export class L1ReplacedError extends L1HistoryError {}
 
 export function emptyReading(book: AddressBook): Reading {
   const first = BigInt(book.deployedAtBlock);
-  return { folds: emptyFolds(), logs: [], next: first, last: undefined, checked: first };
+  return { folds: emptyFolds(), logs: [], next: first, last: undefined, checked: first, isSuspect: false };
 }
 
 /** Throws if the file's events are inconsistent. */
@@ -40,7 +42,7 @@ export function readingOf(book: AddressBook, { logs, ...last }: EventFile, origi
   const folds = emptyFolds();
   for (const log of logs) applyLog(folds, book, log);
   const checked = origin === "cache" ? last.number : undefined;
-  return { folds, logs: [...logs], next: last.number + 1n, last, checked };
+  return { folds, logs: [...logs], next: last.number + 1n, last, checked, isSuspect: false };
 }
 
 export interface ReadingOptions extends Deployment {
@@ -78,7 +80,7 @@ export async function readUpTo(options: ReadingOptions, reading: Reading, block:
   }
   const newest = await newestCheckpoint(options, { from: first, to: block.number, blocks });
   const height = newest ?? last?.height ?? Height(0n);
-  if (reading.checked === undefined || block.number - reading.checked > CHECK_BLOCKS) {
+  if (reading.isSuspect || reading.checked === undefined || block.number - reading.checked > CHECK_BLOCKS) {
     const { folds, next } = reading;
     const difference = await compareWithState(options, {
       folds,
@@ -87,7 +89,7 @@ export async function readUpTo(options: ReadingOptions, reading: Reading, block:
       isForeign: reading.checked === undefined,
     });
     if (difference !== undefined) throw new L1HistoryError(difference);
-    reading.checked = block.number;
+    [reading.checked, reading.isSuspect] = [block.number, false];
   }
   if (newestKnown !== undefined && linkedFrom > first) await warnIfDropped(options, newestKnown);
   const read = { number: block.number, hash: block.hash, timestamp: block.timestamp, height };

@@ -465,6 +465,21 @@ describe("ETH-19: an endpoint that has dropped history", () => {
     expect(state.stake.validators.size).toBe(3);
   });
 
+  it("cannot hide an event in a cache that was written since the last check", async () => {
+    begin();
+    const state = stateOver([endpoint], cacheFile());
+    await state.advance();
+    l1.emit("L1LightClient", "LightClientFroze", [1]);
+    endpoint.behave = (method) => (method === "eth_getLogs" ? { result: [] } : undefined);
+    await state.advance();
+    endpoint.behave = () => undefined;
+    l1.register(4);
+    await state.advance();
+    l1.mine(CHECK_BLOCKS);
+    await state.advance();
+    expect(state.lightClient?.isFrozen).toBe(true);
+  });
+
   it("events that are not final yet are no difference from the state, and stay invisible", async () => {
     begin();
     l1.mine(200);
