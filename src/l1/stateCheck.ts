@@ -83,10 +83,13 @@ async function compareAtHead(deployment: Deployment, claim: Claim, headers: bigi
   try {
     return await compare(head.number);
   } catch (error) {
-    // Some endpoints serve no state but the very newest.
-    if (isHistoryGone(error)) return compare("latest");
-    throw error;
+    if (!isHistoryGone(error)) throw error;
   }
+  // Some endpoints serve no state but the very newest.
+  return compare("latest").catch((error: unknown) => {
+    // A node that is syncing its state says the same as one that has dropped it, but the events are not at fault.
+    throw isHistoryGone(error) ? new L1DataError(`the L1 endpoints have no state yet: ${messageOf(error)}`) : error;
+  });
 }
 
 async function compareValidators({ client, book, folds, at }: Comparison): Promise<Difference> {

@@ -480,6 +480,18 @@ describe("ETH-19: an endpoint that has dropped history", () => {
     expect(state.lightClient?.isFrozen).toBe(true);
   });
 
+  it("is not assumed of one that has no state for a while, and nothing is read again", async () => {
+    begin();
+    const state = stateOver();
+    await state.advance();
+    l1.mine(200);
+    const error = { code: -32000, message: "missing trie node" };
+    endpoint.behave = (method) => (method === "eth_call" ? { error } : undefined);
+    await expect(state.advance()).rejects.toThrow(/^the L1 endpoints have no state.*missing trie node/);
+    endpoint.behave = historyFrom(BigInt(book.deployedAtBlock) + 1n, "an error");
+    expect(await state.advance()).toBe(true);
+  });
+
   it("events that are not final yet are no difference from the state, and stay invisible", async () => {
     begin();
     l1.mine(200);
