@@ -81,10 +81,10 @@ export async function readUpTo(options: ReadingOptions, reading: Reading, block:
   const newest = await newestCheckpoint(options, { from: first, to: block.number, blocks });
   const height = newest ?? last?.height ?? Height(0n);
   if (reading.isSuspect || reading.checked === undefined || block.number - reading.checked > CHECK_BLOCKS) {
-    const { folds, next } = reading;
     const difference = await compareWithState(options, {
-      folds,
-      next,
+      folds: reading.folds,
+      // An earlier attempt may have read further. It found no events there, but `height` ends at this block.
+      next: block.number + 1n,
       height,
       isForeign: reading.checked === undefined,
     });

@@ -492,6 +492,20 @@ describe("ETH-19: an endpoint that has dropped history", () => {
     expect(await state.advance()).toBe(true);
   });
 
+  it("is not assumed if the finalized block is lower on the second attempt", async () => {
+    begin();
+    l1.mine(200);
+    l1.emit("L1LightClient", "CheckpointAdvanced", [9, hashOf("09")]);
+    const state = stateOver();
+    endpoint.behave = (method, [block]) =>
+      method === "eth_getBlockByNumber" && block === "latest" ? { result: null } : undefined;
+    await expect(state.advance()).rejects.toThrow();
+    endpoint.behave = () => undefined;
+    l1.depth = 32n;
+    expect(await state.advance()).toBe(true);
+    expect(state.lightClient?.height).toBe(0n);
+  });
+
   it("events that are not final yet are no difference from the state, and stay invisible", async () => {
     begin();
     l1.mine(200);
