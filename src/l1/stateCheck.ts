@@ -147,6 +147,9 @@ async function compareLeases({ client, book, folds, isForeign, at }: Comparison,
   if (await exists(newest + 1n)) return `lease ${String(newest + 1n)} is missing from the events`;
   if (!isForeign) return undefined;
   if (newest > 0n && !(await exists(newest))) return `lease ${String(newest)} does not exist`;
+  const endMs = (today + BigInt(LEASED_DAYS)) * DAY_SECONDS * 1_000n;
+  const late = [...leases.values()].find(({ untilMs }) => untilMs > endMs);
+  if (late !== undefined) return `lease ${String(late.id)} ends later than the contract allows`;
   const days = Array.from({ length: LEASED_DAYS }, (_, ahead) => today + BigInt(ahead));
   return firstOf(days, async (day) => {
     const dayMs = day * DAY_SECONDS * 1_000n;

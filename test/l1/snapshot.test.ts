@@ -165,4 +165,13 @@ describe("ETH-20: a forged snapshot", () => {
     await full.advance();
     expect(full.stake.committees[0]?.members[0]?.weight).toBe(65_535n);
   });
+
+  it("cannot move a lease that has ended to days whose rate is not on L1 yet", async () => {
+    await anvil.rpc("evm_increaseTime", [5 * 86_400]);
+    await anvil.mine(4);
+    const moved = changing("Leases", "Leased", (values) => (values.splice(5, 2, 100_000n, 200_000n), {}));
+    const file = join(folder, "moved lease");
+    writeFileSync(file, encodeEventFile(deployment.book, { ...genuine, ...moved(genuine) }));
+    await expect(crema(pruned.url, "check", "--in", file)).rejects.toThrow("lease 1 ends later");
+  });
 });
