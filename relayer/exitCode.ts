@@ -2,6 +2,7 @@ import { ConfigError, EXIT_CONFIG } from "../src/config/configTable.ts";
 import { AddressBookError } from "../src/l1/addressBook.ts";
 import { L1DataError, L1UnavailableError, L1WrongChainError } from "../src/l1/l1Errors.ts";
 import { codeOf, toError } from "../src/runtime/errors.ts";
+import { mayPass } from "../src/runtime/mayPass.ts";
 import { SecretFileError } from "../src/runtime/secretFile.ts";
 import { FileSystemError } from "../src/storage/fileSystem.ts";
 import { BackendError, BackendUnavailableError } from "./backends/backend.ts";
@@ -26,7 +27,7 @@ const PASSING = [
 ];
 
 export function isLasting(error: unknown): boolean {
-  return LASTING.some((kind) => error instanceof kind);
+  return !mayPass(error) && LASTING.some((kind) => error instanceof kind);
 }
 
 /** OPS-7: what to print and how to exit after an error. Only an error that looks like a bug gets a stack trace. */
@@ -34,6 +35,6 @@ export function describeFailure(thrown: unknown): { readonly text: string; reado
   const error = toError(thrown);
   if (isLasting(error)) return { text: error.message, exitCode: EXIT_CONFIG };
   const isSystemError = [error, error.cause].some((each) => /^E(?!RR_)[A-Z_]+$/.test(codeOf(each) ?? ""));
-  const isExpected = isSystemError || PASSING.some((kind) => error instanceof kind);
+  const isExpected = isSystemError || mayPass(error) || PASSING.some((kind) => error instanceof kind);
   return { text: isExpected ? error.message : (error.stack ?? error.message), exitCode: EXIT_FAILURE };
 }
