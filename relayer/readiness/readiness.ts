@@ -64,7 +64,8 @@ export class Readiness {
   async #probe(probe: Probe): Promise<void> {
     try {
       await probe.run();
-      this.#reasons.delete(probe.part);
+      // Scripts wait for the line "ready", so it does not wait for the next report.
+      if (this.#reasons.delete(probe.part) && this.#reasons.size === 0) void this.#report();
     } catch (error) {
       this.fail(probe.part, error);
     }

@@ -46,6 +46,25 @@ describe("OPS-6: readiness", () => {
     expect(clock.timers()).toBe(0);
   });
 
+  it("is logged as soon as the last probe passes", async () => {
+    const clock = manualClock();
+    const lines: string[] = [];
+    let isUp = false;
+    const readiness = new Readiness({
+      check: () => Promise.resolve(),
+      probes: [{ part: "a node", run: () => (isUp ? Promise.resolve() : Promise.reject(new Error("starting"))) }],
+      clock,
+      logger: { ...silentLogger, info: (message) => void lines.push(message) },
+    });
+    readiness.start({});
+    await setImmediate();
+    isUp = true;
+    clock.advance(PROBE_AGAIN_MS);
+    await setImmediate();
+    expect(lines).toEqual(["ready"]);
+    readiness.stop();
+  });
+
   it("fails if the nodes respond, but have no block of this network", async () => {
     const ports = { stake: { refresh: () => Promise.resolve() }, nodes: { newest: () => Promise.resolve([]) } };
     await expect(sourceProbe(ports as unknown as Ports).run()).rejects.toThrow(/no node in nodeUrls has a block/);
