@@ -20,9 +20,10 @@ class NamingConnector extends SentinelConnector {
     // The method is private, so a test checks that ioredis still calls it.
     const connect: unknown = Reflect.get(this, "connectToSentinel");
     assert(typeof connect === "function", "ioredis connects to each Sentinel in connectToSentinel");
-    Reflect.set(this, "connectToSentinel", (sentinel: { readonly host: string }, more?: object): unknown =>
-      Reflect.apply(connect, this, [sentinel, { ...more, tls: tlsFor(sentinel.host) }]),
-    );
+    Reflect.set(this, "connectToSentinel", (sentinel: { readonly host: string }, more?: object): unknown => {
+      const connection: unknown = Reflect.apply(connect, this, [sentinel, { ...more, tls: tlsFor(sentinel.host) }]);
+      return connection;
+    });
   }
 }
 

@@ -308,7 +308,7 @@ describe("STAKE-13: a forged stake table whose creation is gone", () => {
   });
 
   /** Changes an immutable in the deployed code, in all places or only in some. */
-  async function forge(name: string, value: bigint, isChanged = (_place: number): boolean => true): Promise<void> {
+  async function forge(name: string, value: bigint, isChanged: (place: number) => boolean = () => true): Promise<void> {
     let code = await anvil.provider.getCode(book.stakeTable);
     for (const { start } of genuineCode().deployed.StakeTable.immutables[name]?.filter((_, at) => isChanged(at)) ??
       []) {

@@ -212,5 +212,5 @@ export async function serve(request: Request): Promise<{ readonly url: string; c
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   const { port } = z.object({ port: z.number() }).parse(server.address());
-  return { url: `http://127.0.0.1:${String(port)}`, close: () => void server.close().closeAllConnections() };
+  return { url: `http://127.0.0.1:${String(port)}`, close: () => server.close().closeAllConnections() };
 }

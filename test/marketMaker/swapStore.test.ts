@@ -101,7 +101,7 @@ describe("SWAP-4: swap records that have a mirror", () => {
     const folder = await filled(openMirrored);
     await overwrite(folder, 2);
     await overwrite(join(folder, "mirror"), 3);
-    expect(await reopen(folder)).toEqual({ nonces: NONCES, loss: expect.stringContaining(recordOf(2).id) });
+    expect(await reopen(folder)).toEqual({ nonces: NONCES, loss: expect.stringContaining(recordOf(2).id) as unknown });
   });
 
   it("stay deleted, and a probe leaves nothing behind", async () => {
@@ -129,7 +129,7 @@ describe("SWAP-4: swap records in a single database, as the first release wrote 
       const folder = await filled(openDiskStore);
       await damage(folder);
       const nonces = NONCES.filter((nonce) => !lost.includes(nonce));
-      const reported = { nonces, loss: expect.stringContaining(`delete ${join(folder, LOSS_FILE)}`) };
+      const reported = { nonces, loss: expect.stringContaining(`delete ${join(folder, LOSS_FILE)}`) as unknown };
       expect([await reopen(folder), await reopen(folder)]).toEqual([reported, reported]);
       rmSync(join(folder, LOSS_FILE));
       expect(await reopen(folder)).toEqual({ nonces, loss: undefined });

@@ -33,7 +33,11 @@ function supervised() {
     spawn: (host) => {
       const { promise: ended, resolve: end } = Promise.withResolvers<Ending>();
       runs.push({ host, end });
-      return { ended, stop: () => Promise.resolve(end({ reason: "it was killed by SIGKILL" })) };
+      const stop = (): Promise<void> => {
+        end({ reason: "it was killed by SIGKILL" });
+        return Promise.resolve();
+      };
+      return { ended, stop };
     },
   });
   const started = gateway.start();

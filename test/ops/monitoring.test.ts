@@ -69,7 +69,7 @@ async function seriesOf(registry: Registry): Promise<Map<string, ReadonlySet<str
     const labels = new Set<string>(
       typeof metric === "object" && "labelNames" in metric && Array.isArray(metric.labelNames) ? metric.labelNames : [],
     );
-    const suffixes = String(type) === "histogram" ? ["_bucket", "_sum", "_count"] : [""];
+    const suffixes = type === "histogram" ? ["_bucket", "_sum", "_count"] : [""];
     for (const suffix of suffixes)
       series.set(`${name}${suffix}`, suffix === "_bucket" ? new Set([...labels, "le"]) : labels);
   }

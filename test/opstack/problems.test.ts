@@ -7,7 +7,7 @@ import { recordingLogger } from "./programWorld.ts";
 
 it("a part that flaps is logged once a minute, while the status is always current", () => {
   const [logger, clock] = [recordingLogger(), manualClock()];
-  const problems = new Problems({ ...logger, info: logger.warn }, clock);
+  const problems = new Problems({ ...logger, info: (message, fields) => logger.warn(message, fields) }, clock);
   for (let round = 0; round < 3; round++) {
     problems.failed("op-node", new Error("refused"));
     expect(problems.all).toEqual(["op-node is failing: refused"]);
