@@ -27,6 +27,7 @@ import * as Committee from "../../src/protocol/Committee.ts";
 import { Height, NamespaceId } from "../../src/protocol/scalars.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import { sleep, systemClock } from "../../src/runtime/clock.ts";
+import { startPrunedL1 } from "../l1/prunedL1.ts";
 import { chromium, startBrowser, type Browser, type Tab } from "./browser.ts";
 import { finalize, forgeNetwork, forgeResponses, forgeWorker, inWorker, secretKeysOf } from "./forgery.ts";
 
@@ -369,6 +370,36 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
     await tab.see("are back in your wallet");
     await tab.see("You have nothing staked");
     expect(await textOf("main")).toMatch(/You have 10,000\.\d\d DEVCREMA/);
+  });
+
+  it("STAKE-12, STAKE-13: shows stake without old events and blocks, and says what it cannot know", async () => {
+    const table = stakeTableAt(network.book.stakeTable, network.l1.provider);
+    const [delegation] = await table.queryFilter("Delegated");
+    const owner = `0x${delegation?.topics[2]?.slice(-40) ?? ""}`;
+    const pruned = await startPrunedL1(network.l1Url);
+    pruned.oldest = await network.l1.provider.getBlockNumber();
+    pruned.pruning = { logs: "partial", blocks: "null" };
+    // Only a saved page may connect to an endpoint of its own.
+    const book = readFileSync(network.layout.addressBook, "utf8");
+    const settings = { "crema.node": node, "crema.l1Url": pruned.url, "crema.addressBook": book };
+    const file = pathToFileURL(join(ROOT, "page", "dist", "index.html")).href;
+    const other = await browser.open(`${file}#/stake/${owner}`, {
+      script: `void Object.assign(localStorage, ${JSON.stringify(settings)})`,
+    });
+    try {
+      await other.see("The stake includes all rewards");
+      expect(await other.evaluate(`document.querySelector("#delegations").innerText`)).toContain("unknown");
+      await picture("pruned-stake", other);
+      await goTo("validators/1", other);
+      await other.see("This record is incomplete");
+      await goTo("delegate/1", other);
+      await other.see("its creation could not be checked");
+      await picture("pruned-delegate", other);
+    } finally {
+      await other.evaluate("localStorage.clear()");
+      await other.close();
+      pruned.close();
+    }
   });
 
   it("shows a validator's operator and uptime, and warns about look-alike names", async () => {
