@@ -2,11 +2,16 @@ import { messageOf } from "../src/runtime/errors.ts";
 import type { HttpOptions } from "./http/server.ts";
 import type { Relayer } from "./relayer.ts";
 
+export type Operated = Pick<
+  Relayer,
+  "checkReady" | "need" | "isActive" | "measure" | "status" | "retry" | "drain" | "advance"
+>;
+
 /** Combines the L1 relayer and the relayers for other chains (keyed by chain id) behind one operator interface. */
 export function combineRelayers(
   l1ChainId: bigint,
-  onL1: Relayer,
-  others: ReadonlyMap<string, Relayer>,
+  onL1: Operated,
+  others: ReadonlyMap<string, Operated>,
 ): HttpOptions["relayer"] {
   const all = [onL1, ...others.values()];
   return {

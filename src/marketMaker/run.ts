@@ -1,5 +1,3 @@
-import type { BaseWallet } from "ethers";
-
 import { toHex, fromHex } from "../codec/hex.ts";
 import { ConfigError } from "../config/configTable.ts";
 import { createNativeBls } from "../crypto/blsNative.ts";
@@ -23,6 +21,7 @@ import { MarketMaker, type Observer } from "./marketMaker.ts";
 import { createMetrics, type Metrics } from "./metrics.ts";
 import { PriceFeed } from "./prices.ts";
 import { SwapRecords } from "./records.ts";
+import type { Account } from "./sender.ts";
 import { createServer } from "./server.ts";
 import { createStatusServer } from "./status.ts";
 import { openSwapStore, type SwapStore } from "./swapStore.ts";
@@ -37,7 +36,7 @@ const STORE = "writing swap records (dataDir)";
  */
 export async function runMarketMaker(
   config: MarketMakerConfig,
-  wallet: BaseWallet,
+  wallet: Account,
   logger: Logger,
   signal: AbortSignal,
 ): Promise<void> {
@@ -54,7 +53,7 @@ export async function runMarketMaker(
 
 async function serve(
   config: MarketMakerConfig,
-  wallet: BaseWallet,
+  wallet: Account,
   store: SwapStore,
   logger: Logger,
   signal: AbortSignal,
@@ -162,7 +161,7 @@ async function untilSettled(maker: MarketMaker, { clock, signal }: StartupPorts)
 async function openChain(
   { name, rpcUrl, escrow, maxFeeGwei }: ChainConfig,
   { pairs }: MarketMakerConfig,
-  wallet: BaseWallet,
+  wallet: Account,
   logger: Logger,
   startup: StartupPorts,
 ): Promise<EscrowChain> {

@@ -24,13 +24,13 @@ export function writeFileDurably(path: string, data: string | Uint8Array, option
   const isLink = !exclusive && fs.lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
   // A pipe or a device has nothing to sync. /dev/stdout may also lead to a file that the shell holds open.
   if (old !== undefined && (!old.isFile() || /^\/dev\/(?:std|fd\/)/.test(path))) {
- fs.writeFileSync(path, data);
- return;
-}
+    fs.writeFileSync(path, data);
+    return;
+  }
   if (isLink && old === undefined) {
- fs.writeFileSync(path, data, { mode, flush: true });
- return;
-}
+    fs.writeFileSync(path, data, { mode, flush: true });
+    return;
+  }
   if (old !== undefined) fs.accessSync(path, fs.constants.W_OK);
   const target = isLink ? fs.realpathSync(path) : path;
   const temporary = join(dirname(target), `.${randomUUID()}.incomplete`);

@@ -118,7 +118,10 @@ describe("a market maker", () => {
     const { swap, ...record } = recordOf(1);
     const moved = { ...swap, legs: [{ ...swap.legs[0], chainId: 3n }, swap.legs[1]] as const };
     await records.put({ ...record, id: swapId(moved), swap: moved });
-    await expect(restart()).rejects.toMatchObject({ name: "ConfigError", message: expect.stringContaining("chain 3") });
+    await expect(restart()).rejects.toMatchObject({
+      name: "ConfigError",
+      message: expect.stringContaining("chain 3") as unknown,
+    });
   });
 
   it("names an endpoint that does not accept its transactions", async () => {

@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-import { toBeHex, Wallet, type BaseWallet } from "ethers";
+import { toBeHex, Wallet } from "ethers";
 import { expect, it, onTestFinished, vi } from "vitest";
 
 import { ConfigError } from "../../src/config/configTable.ts";
@@ -90,9 +90,8 @@ it(
     );
     const config = readMarketMakerConfig({ flags: {}, env: {}, file });
     const run = (stop: AbortSignal) =>
-      start((logger, signal) =>
-        runMarketMaker(config, modelAccount(MAKER) as BaseWallet, logger, AbortSignal.any([signal, stop])),
-      ).ended;
+      start((logger, signal) => runMarketMaker(config, modelAccount(MAKER), logger, AbortSignal.any([signal, stop])))
+        .ended;
     const isReady = async (): Promise<void> =>
       expect((await fetch(`http://127.0.0.1:${statusPort}/readyz`)).status).toBe(200);
     async function quote(): Promise<Response> {

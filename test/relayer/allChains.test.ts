@@ -1,12 +1,11 @@
 import { expect, it } from "vitest";
 
-import { combineRelayers } from "../../relayer/allChains.ts";
-import type { Relayer } from "../../relayer/relayer.ts";
+import { combineRelayers, type Operated } from "../../relayer/allChains.ts";
 
-function relayerWith(problem: string | undefined): Relayer {
+function relayerWith(problem: string | undefined): Operated {
   const checkReady = (): Promise<void> =>
     problem === undefined ? Promise.resolve() : Promise.reject(new Error(problem));
-  return { checkReady, need: () => problem } as Relayer;
+  return { checkReady, need: () => problem } as Operated;
 }
 
 it("ROUND-2: a problem on another chain leaves the relayer healthy, but not ready", async () => {

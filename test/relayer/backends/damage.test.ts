@@ -150,7 +150,7 @@ describe.runIf(redisServerPath !== undefined)("JOB-5: a private Redis", () => {
 
 describe("PGlite", () => {
   const valueOf = async (database: QueueDatabase, statement: string): Promise<string> =>
-    String((await database.query(`select (${statement})::text as value`)).rows[0]?.["value"]);
+    String(((await database.query(`select (${statement})::text as value`)).rows as { value: string }[])[0]?.value);
 
   it("frees dead rows and makes a checkpoint every hour, and JOB-5: is replaced if damage shows later", async () => {
     await provideDatabase(folder.path);
