@@ -45,11 +45,18 @@ export async function checkMarketMaker(stage: Stage): Promise<void> {
     httpPort,
     statusPort,
   };
-  const args = ["market-maker", "run", "--config", writeSecret(join(folder, "settings.json"), JSON.stringify(settings))];
+  const args = [
+    "market-maker",
+    "run",
+    "--config",
+    writeSecret(join(folder, "settings.json"), JSON.stringify(settings)),
+  ];
   const served = async (program: Program): Promise<Surface> => {
     await program.until("the market maker is ready", () => getText(`${localUrl(statusPort)}/readyz`));
     const surface = await servedAt(localUrl(statusPort), STATUS_ROUTES);
-    return program.until("takers are served", () => servedAt(localUrl(httpPort), ["GET /pairs", "POST /swaps"], surface));
+    return program.until("takers are served", () =>
+      servedAt(localUrl(httpPort), ["GET /pairs", "POST /swaps"], surface),
+    );
   };
   const client = await connect(stage);
   const provider = sdk.accountProvider({ url: rpcUrl, chainId, key: taker.privateKey });
@@ -57,9 +64,12 @@ export async function checkMarketMaker(stage: Stage): Promise<void> {
   const quote = (program: Program, tokens: string): Promise<Swap> => {
     const pays = { chain, token, amount: parseEther(tokens) };
     const request = { pays, gets: { chain, token, amount: pays.amount / 2n } };
-    return program.until("a swap is quoted", () => sdk.quoteSwap(client, localUrl(httpPort), request, { blocksMin: 1 }));
+    return program.until("a swap is quoted", () =>
+      sdk.quoteSwap(client, localUrl(httpPort), request, { blocksMin: 1 }),
+    );
   };
-  const statesOf = (swaps: readonly Swap[]): Promise<string[]> => Promise.all(swaps.map((swap) => sdk.legState(chain, swap, 1)));
+  const statesOf = (swaps: readonly Swap[]): Promise<string[]> =>
+    Promise.all(swaps.map((swap) => sdk.legState(chain, swap, 1)));
 
   const [before, swaps] = await during(new Program(released, "crema", args), async (program) => {
     return [await served(program), await Promise.all([quote(program, "10"), quote(program, "20")])] as const;

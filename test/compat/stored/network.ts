@@ -29,7 +29,10 @@ export interface History extends z.output<typeof reportSchema> {
 }
 
 /** Runs the release's local network to its end: two rollups send transactions, and a fifth validator joins. */
-export async function runReleasedNetwork(versions: Versions, folder: string): Promise<{ stage: Stage; history: History }> {
+export async function runReleasedNetwork(
+  versions: Versions,
+  folder: string,
+): Promise<{ stage: Stage; history: History }> {
   const sdk = await importPackage(versions.released);
   const dataDir = join(folder, "network");
   const written = join(dataDir, "network.json");
@@ -46,14 +49,18 @@ export async function runReleasedNetwork(versions: Versions, folder: string): Pr
   });
   const networkFile = join(folder, "network.json");
   copyFileSync(written, networkFile);
-  return { stage: { ...versions, sdk, networkFile, network: sdk.readNetworkFile(networkFile), dataDir, folder }, history };
+  return {
+    stage: { ...versions, sdk, networkFile, network: sdk.readNetworkFile(networkFile), dataDir, folder },
+    history,
+  };
 }
 
 /** Starts the current version on the same directory, and waits until every node and the relayer are ready. */
 export async function upgradeNetwork({ current, dataDir, network }: Stage): Promise<Program> {
   const program = new Program(current, "start", ["--data", dataDir, "--no-rollups", "--no-join"]);
   for (const url of [...network.nodeUrls, network.relayerUrl!]) {
-    const isReady = async (): Promise<boolean> => crashIn(program) !== undefined || (await getText(`${url}/readyz`)) !== "";
+    const isReady = async (): Promise<boolean> =>
+      crashIn(program) !== undefined || (await getText(`${url}/readyz`)) !== "";
     await program.until(`${url} is ready`, isReady, START_MS_MAX);
     assert.equal(crashIn(program), undefined);
   }
@@ -75,10 +82,16 @@ export async function checkServed({ network }: Stage, history: History): Promise
 /** A process that cannot read its data may set it aside, or crash and be restarted, while the others carry on. */
 export function checkNothingWasLost({ dataDir, networkFile, sdk, network }: Stage, program: Program): void {
   assert.equal(crashIn(program), undefined);
-  const aside = readdirSync(dataDir, { recursive: true, encoding: "utf8" }).filter((name) => /\.damaged[^/]*$/.test(name));
+  const aside = readdirSync(dataDir, { recursive: true, encoding: "utf8" }).filter((name) =>
+    /\.damaged[^/]*$/.test(name),
+  );
   assert.deepEqual(aside, [], "the release's data was set aside as damaged");
   const rewritten = join(dataDir, "network.json");
-  assert.deepEqual(sdk.readNetworkFile(rewritten), network, `${readFileSync(rewritten, "utf8")} differs from ${networkFile}`);
+  assert.deepEqual(
+    sdk.readNetworkFile(rewritten),
+    network,
+    `${readFileSync(rewritten, "utf8")} differs from ${networkFile}`,
+  );
 }
 
 function crashIn({ output }: Program): string | undefined {

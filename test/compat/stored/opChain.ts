@@ -32,7 +32,9 @@ const ROLLUP_CONFIG = {
   block_time: 1,
   deposit_contract_address: BOND,
   l1_system_config_address: BOND,
-  ...Object.fromEntries(["regolith", "canyon", "delta", "ecotone", "fjord", "granite"].map((fork) => [`${fork}_time`, 0])),
+  ...Object.fromEntries(
+    ["regolith", "canyon", "delta", "ecotone", "fjord", "granite"].map((fork) => [`${fork}_time`, 0]),
+  ),
 };
 
 export async function startOpChain(): Promise<OpChain> {

@@ -21,10 +21,25 @@ export async function checkOpSigner(stage: Stage): Promise<void> {
   const [bondKeyFile, recordDir] = [join(folder, "bond.key"), join(folder, "record")];
   const [chain, httpPort] = await Promise.all([startOpChain(), freePort()]);
   const keygen = flags({ out: bondKeyFile, recordDir: join(folder, "first-record"), chainId: CHAIN_ID });
-  chain.sequencer = z.object({ address: z.string() }).parse(await crema(released, ["op-signer", "keygen", ...keygen])).address;
-  await crema(released, ["op-signer", "record", ...flags({ bondKeyFile, recordDir, chainId: CHAIN_ID, above: SIGNED_UP_TO })]);
+  chain.sequencer = z
+    .object({ address: z.string() })
+    .parse(await crema(released, ["op-signer", "keygen", ...keygen])).address;
+  await crema(released, [
+    "op-signer",
+    "record",
+    ...flags({ bondKeyFile, recordDir, chainId: CHAIN_ID, above: SIGNED_UP_TO }),
+  ]);
 
-  const settings = { network, owner: OWNER, l1Url: chain.url, l2Url: chain.url, bond: BOND, bondKeyFile, recordDir, httpPort };
+  const settings = {
+    network,
+    owner: OWNER,
+    l1Url: chain.url,
+    l2Url: chain.url,
+    bond: BOND,
+    bondKeyFile,
+    recordDir,
+    httpPort,
+  };
   const args = ["op-signer", "run", ...flags(settings)];
   const open = async (program: Program): Promise<Surface> => {
     await program.until("the signer has opened its record", () =>
@@ -41,10 +56,12 @@ export async function checkOpProxies({ current, networkFile: network }: Stage): 
   const { url: gethUrl } = await startOpChain();
   for (const [name, settings] of Object.entries({ "op-tags": { sidecarUrl: gethUrl }, "op-order": { network } })) {
     const port = await freePort();
-    await during(new Program(current, "crema", [name, "run", ...flags({ gethUrl, port }), ...flags(settings)]), (program) =>
-      program.until(`${name} forwards a request`, async () => {
-        assert.deepEqual(await callRpc(localUrl(port), "eth_chainId"), { result: toQuantity(CHAIN_ID) });
-      }),
+    await during(
+      new Program(current, "crema", [name, "run", ...flags({ gethUrl, port }), ...flags(settings)]),
+      (program) =>
+        program.until(`${name} forwards a request`, async () => {
+          assert.deepEqual(await callRpc(localUrl(port), "eth_chainId"), { result: toQuantity(CHAIN_ID) });
+        }),
     );
   }
 }

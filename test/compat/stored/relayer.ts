@@ -68,7 +68,10 @@ export async function checkRelayer(stage: Stage, queue: (typeof QUEUES)[number])
   // Without fee bumps, a pending transaction is sent again exactly as it was signed.
   const timing = { pollMs: 250, rebroadcastAfterMs: 500, bumpAfterMs: 10_000_000 };
   const duties = { rotate: "false", pay: "false", recordOutages: "false" };
-  const common = ["run", ...flags({ l1Urls: tap.url, addressBook, dataDir, keyFile, queue, httpPort, ...timing, ...duties })];
+  const common = [
+    "run",
+    ...flags({ l1Urls: tap.url, addressBook, dataDir, keyFile, queue, httpPort, ...timing, ...duties }),
+  ];
   const status = (): Promise<Status> => getJson(`${localUrl(httpPort)}/status`, statusSchema);
 
   const writer = new Program(released, "relayer", [...common, ...flags({ nodeUrls: network.nodeUrls.join(",") })]);

@@ -40,7 +40,8 @@ export async function readOldChain(stage: Stage, history: History): Promise<read
     }
     assert.equal(found.length, history.transactionsSubmitted, `${url} serves ${found.length} old transactions`);
     // A node may still be rebuilding its index.
-    for (const each of [found[0]!, found.at(-1)!]) await until(`${url} finds ${each.hash}`, () => confirm(client, each));
+    for (const each of [found[0]!, found.at(-1)!])
+      await until(`${url} finds ${each.hash}`, () => confirm(client, each));
   }
   return found;
 }

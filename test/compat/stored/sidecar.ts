@@ -42,7 +42,11 @@ export async function checkSidecar(stage: Stage): Promise<void> {
   const engineJwtFile = writeSecret(join(folder, "jwt"), `0x${"11".repeat(32)}`);
   const urls = { opNodeUrl: chain.url, engineUrl: chain.url, l1Url: stage.network.l1Url };
   const listening = { rpcPort, peerHost: "127.0.0.1", peerPort };
-  const args = ["op-sidecar", "run", ...flags({ network, owner, keyFile, dataDir, engineJwtFile, ...urls, ...listening })];
+  const args = [
+    "op-sidecar",
+    "run",
+    ...flags({ network, owner, keyFile, dataDir, engineJwtFile, ...urls, ...listening }),
+  ];
   const url = localUrl(rpcPort);
   const follow = async (program: Program): Promise<Surface> => {
     await program.until(`the sidecar is a checker at block ${LATER_BLOCK}`, async () => {
