@@ -9,9 +9,8 @@ import { concatBytes, toHex, type Hex } from "../codec/hex.ts";
 import { openDiskStore } from "../storage/diskStore.ts";
 import { writeFileDurably } from "../storage/durableFile.ts";
 import { checkLevelDb } from "../storage/levelDbCheck.ts";
-import { createChecksum, verifyTable, type Checksum } from "../storage/levelDbFormat.ts";
+import { createChecksum, salvageLog, verifyTable, writesIn, type Checksum } from "../storage/levelDbFormat.ts";
 import { StoreCorruptError } from "../storage/store.ts";
-import { salvageLog, writesIn } from "./levelDbLog.ts";
 import { ALL_RECORDS, decodeRecord } from "./records.ts";
 
 /** What one database of swap records contains. */

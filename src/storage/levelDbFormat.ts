@@ -1,16 +1,21 @@
 import { createCRC32, type IHasher } from "hash-wasm";
 
 /**
- * Reads just enough of LevelDB's files to verify their checksums. LevelDB describes the formats in `doc/log_format.md`
- * and `doc/table_format.md`. Every function throws `RangeError` on bytes that LevelDB cannot have written.
+ * Reads just enough of LevelDB's files to verify their checksums and to salvage a log. LevelDB describes the formats in
+ * `doc/log_format.md` and `doc/table_format.md`. Except for `salvageLog`, every function throws `RangeError` on bytes
+ * that LevelDB cannot have written.
  */
 
 const CASTAGNOLI = 0x82f63b78;
 const CHECKSUM_MASK = 0xa282ead8;
 
 const LOG_BLOCK_BYTES = 32 * 1024;
+/** A checksum, a length and a type. */
 const FRAGMENT_HEADER_BYTES = 7;
 const FRAGMENT = { full: 1, first: 2, last: 4 };
+/** A sequence number and a count. */
+const BATCH_HEADER_BYTES = 12;
+const PUT = 1;
 
 const FOOTER_BYTES = 48;
 const TABLE_MAGIC = 0xdb4775248b80fb57n;
@@ -61,34 +66,110 @@ class Cursor {
   }
 }
 
-/**
- * The records of a log or a manifest, up to a torn tail. LevelDB would skip damage in the middle without a word, and
- * apply the later records.
- */
-export function readLog(file: Buffer, checksum: Checksum): Buffer[] {
+export interface Log {
+  /** The intact records, including those behind the damage. */
+  readonly records: readonly Buffer[];
+  /** `torn` means that the last record is cut short, as after a crash in the middle of a write. */
+  readonly state: "intact" | "torn" | "damaged";
+  readonly damage: LogDamage | undefined;
+}
+
+/** The first damage in a log. */
+interface LogDamage {
+  readonly at: number;
+  readonly recordsBefore: number;
+  /** Whether LevelDB, which skips the rest of each damaged block, would go on to apply a later record. */
+  isSkipped: boolean;
+}
+
+/** Reads every intact record of a log or a manifest, wherever it is. */
+export function salvageLog(file: Buffer, checksum: Checksum): Log {
   const records: Buffer[] = [];
-  let fragments: Buffer[] = [];
-  let damagedAt: number | undefined;
-  for (let start = 0; start < file.length; start += LOG_BLOCK_BYTES) {
-    const block = file.subarray(start, start + LOG_BLOCK_BYTES);
-    for (let at = 0; at + FRAGMENT_HEADER_BYTES <= block.length;) {
-      const end = at + FRAGMENT_HEADER_BYTES + block.readUInt16LE(at + 4);
-      if (end > block.length || checksum(block.subarray(at + 6, end)) !== block.readUInt32LE(at)) {
-        damagedAt ??= start + at;
-        break;
-      }
-      const type = block.readUInt8(at + 6);
-      if (type === FRAGMENT.full || type === FRAGMENT.first) {
-        if (damagedAt !== undefined) throw new RangeError(`the record at byte ${damagedAt} is damaged`);
-        fragments = [];
-      }
-      fragments.push(block.subarray(at + FRAGMENT_HEADER_BYTES, end));
-      const isLast = type === FRAGMENT.full || type === FRAGMENT.last;
-      if (isLast && damagedAt === undefined) records.push(Buffer.concat(fragments));
-      at = end;
+  let damage: LogDamage | undefined;
+  let skippedUntil = 0;
+  let fragments: Buffer[] | undefined;
+  for (let at = 0; at < file.length;) {
+    if (at + FRAGMENT_HEADER_BYTES > blockEnd(at)) {
+      at = blockEnd(at);
+      continue;
     }
+    const data = fragmentAt(file, at, checksum);
+    if (data === undefined) {
+      if (damage === undefined && isCutShort(file, at, checksum)) return { records, state: "torn", damage };
+      damage ??= { at, recordsBefore: records.length, isSkipped: false };
+      skippedUntil = blockEnd(at);
+      fragments = undefined;
+      // The length cannot be trusted, so the next record may begin anywhere.
+      at++;
+      continue;
+    }
+    const type = file.readUInt8(at + 6);
+    if (type === FRAGMENT.full || type === FRAGMENT.first) {
+      if (damage !== undefined && at >= skippedUntil) damage.isSkipped = true;
+      fragments = [];
+    }
+    fragments?.push(data);
+    if (type === FRAGMENT.full || type === FRAGMENT.last) {
+      if (fragments !== undefined) records.push(Buffer.concat(fragments));
+      fragments = undefined;
+    }
+    at += FRAGMENT_HEADER_BYTES + data.length;
   }
-  return records;
+  return { records, state: damage === undefined ? "intact" : "damaged", damage };
+}
+
+function blockEnd(at: number): number {
+  return at - (at % LOG_BLOCK_BYTES) + LOG_BLOCK_BYTES;
+}
+
+/** Where a fragment ends according to its header. Undefined if LevelDB cannot have written that header. */
+function fragmentEnd(file: Buffer, at: number): number | undefined {
+  const type = file[at + 6];
+  if (type === undefined || type < FRAGMENT.full || type > FRAGMENT.last) return undefined;
+  const end = at + FRAGMENT_HEADER_BYTES + file.readUInt16LE(at + 4);
+  return end > blockEnd(at) ? undefined : end;
+}
+
+/** The data of a fragment, if it is intact. */
+function fragmentAt(file: Buffer, at: number, checksum: Checksum): Buffer | undefined {
+  const end = fragmentEnd(file, at);
+  if (end === undefined || end > file.length) return undefined;
+  const isIntact = checksum(file.subarray(at + 6, end)) === file.readUInt32LE(at);
+  return isIntact ? file.subarray(at + FRAGMENT_HEADER_BYTES, end) : undefined;
+}
+
+/** A damaged length can point beyond the end of the file too, but then an intact fragment follows, or its own checksum fits. */
+function isCutShort(file: Buffer, at: number, checksum: Checksum): boolean {
+  if (at + FRAGMENT_HEADER_BYTES > file.length) return true;
+  if ((fragmentEnd(file, at) ?? 0) <= file.length) return false;
+  if (checksum(file.subarray(at + 6)) === file.readUInt32LE(at)) return false;
+  return !file.subarray(at).some((_byte, offset) => fragmentAt(file, at + offset, checksum) !== undefined);
+}
+
+/**
+ * The records of a log or a manifest, up to a torn or damaged tail. LevelDB would skip damage in the middle without a
+ * word, and apply the later records.
+ */
+export function readLog(file: Buffer, checksum: Checksum): readonly Buffer[] {
+  const { records, damage } = salvageLog(file, checksum);
+  if (damage?.isSkipped === true) throw new RangeError(`the record at byte ${damage.at} is damaged`);
+  return records.slice(0, damage?.recordsBefore);
+}
+
+export interface Write {
+  readonly key: Buffer;
+  /** Undefined for a deletion. */
+  readonly value: Buffer | undefined;
+}
+
+/** The writes in an intact record of a log. */
+export function writesIn(record: Buffer): readonly Write[] {
+  const writes: Write[] = [];
+  for (const batch = new Cursor(record.subarray(BATCH_HEADER_BYTES)); !batch.isDone;) {
+    const isPut = batch.fixed(1) === PUT;
+    writes.push({ key: batch.take(batch.varint()), value: isPut ? batch.take(batch.varint()) : undefined });
+  }
+  return writes;
 }
 
 export interface Manifest {
