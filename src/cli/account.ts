@@ -7,7 +7,6 @@ import { REPEAT_DELAYS_MS } from "../l1/repeater.ts";
 import { systemClock } from "../runtime/clock.ts";
 import { silentLogger } from "../runtime/logger.ts";
 import { readPasswordFile } from "../signer/keystore.ts";
-import { nodeFileSystem } from "../storage/nodeFileSystem.ts";
 import { describeRevert, parseRevert } from "./revert.ts";
 
 /** How long a command keeps retrying a request while the endpoint is rate-limiting it. */
@@ -32,14 +31,14 @@ export function connectTo(url: string, chainId: bigint): L1Client {
 
 /** Reads a private key, or an encrypted keystore. */
 export async function openWallet(keyFile: string, passwordFile?: string): Promise<BaseWallet> {
-  const secret = (await readPasswordFile(nodeFileSystem, keyFile)).trim();
+  const secret = (await readPasswordFile(keyFile)).trim();
   try {
     if (!secret.startsWith("{")) return new Wallet(secret);
   } catch {
     throw new ConfigError([`${keyFile} does not contain a private key`]);
   }
   if (passwordFile === undefined) throw new ConfigError([`the encrypted keystore ${keyFile} needs a password file`]);
-  const password = await readPasswordFile(nodeFileSystem, passwordFile);
+  const password = await readPasswordFile(passwordFile);
   try {
     return await Wallet.fromEncryptedJson(secret, password);
   } catch {

@@ -30,7 +30,7 @@ export function addKeygen(program: Command): void {
     .requiredOption("--cluster-file <file>", "cluster config of the network")
     .action(async (options: Options) => {
       const genesis = Genesis.hash(readClusterFile(options.clusterFile));
-      const password = await readPasswordFile(nodeFileSystem, options.keyPasswordFile);
+      const password = await readPasswordFile(options.keyPasswordFile);
       const making = createValidatorKeys({
         fileSystem: nodeFileSystem,
         directory: options.keyDir,

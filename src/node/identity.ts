@@ -40,7 +40,7 @@ export async function openDirectory({
   if (keyDir === null) throw new ConfigError(["keyDir is missing: a validator needs keys (crema keygen)"]);
   if (keyPasswordFile === null)
     throw new ConfigError(["keyPasswordFile is missing: it is needed to decrypt the keys in keyDir"]);
-  const password = await configured("keyPasswordFile", readPasswordFile(nodeFileSystem, keyPasswordFile));
+  const password = await configured("keyPasswordFile", readPasswordFile(keyPasswordFile));
   return { directory: keyDir, password };
 }
 
@@ -65,13 +65,13 @@ export async function configured<T>(setting: string, reading: Promise<T>): Promi
 /** The key by which other nodes recognize this one. */
 export async function openTransportKey(settings: KeySettings): Promise<TransportKey> {
   const { directory, password } = await openDirectory(settings);
-  return configured("keyDir", readTransportKey(nodeFileSystem, directory, password));
+  return configured("keyDir", readTransportKey(directory, password));
 }
 
 /** Opens the pending transport key, if there is one. The node switches to it once it appears on L1. */
 export async function openNextTransportKey(settings: KeySettings): Promise<TransportKey | undefined> {
   const { directory, password } = await openDirectory(settings);
-  return readNextTransportKey(nodeFileSystem, directory, password);
+  return readNextTransportKey(directory, password);
 }
 
 export interface KeyPorts {
@@ -129,7 +129,7 @@ export async function readSignerAddress(
   secretFile: string | null,
 ): Promise<SignerAddress> {
   if (secretFile === null) return configured(setting, signerAddress(text, undefined));
-  const secret = await configured("signerSecretFile", readPasswordFile(nodeFileSystem, secretFile));
+  const secret = await configured("signerSecretFile", readPasswordFile(secretFile));
   if (!/^[0-9a-f]{64}$/.test(secret)) throw new ConfigError(["signerSecretFile: expected 64 hexadecimal digits"]);
   return configured(setting, signerAddress(text, Buffer.from(secret, "hex")));
 }

@@ -50,14 +50,13 @@ export interface TransferOptions {
  * `ProtectionRecordError`.
  */
 export async function exportKeys({ fileSystem, directory, password, genesis, bls }: TransferOptions): Promise<string> {
-  const read = async (name: string): Promise<unknown> =>
-    JSON.parse(await readKeyText(fileSystem, `${directory}/${name}`));
+  const read = async (name: string): Promise<unknown> => JSON.parse(await readKeyText(`${directory}/${name}`));
   const transport = await read(TRANSPORT_KEY_NAME);
   const hasNext = (await fileSystem.list(directory)).includes(NEXT_TRANSPORT_KEY_NAME);
   const nextTransport = hasNext ? await read(NEXT_TRANSPORT_KEY_NAME) : null;
   const voting = [];
   for (const number of await votingKeyNumbers(fileSystem, directory)) {
-    const { publicKey, recordDirectory } = await readVotingKey(fileSystem, directory, number, password, bls);
+    const { publicKey, recordDirectory } = await readVotingKey(directory, number, password, bls);
     const record: unknown = JSON.parse(await exportProtection(fileSystem, recordDirectory, { genesis, publicKey }));
     voting.push({ number, key: await read(`voting-${String(number)}.json`), record });
   }
@@ -108,7 +107,7 @@ async function write(fileSystem: FileSystem, path: string, key: z.output<typeof 
     await writeKeyFile(fileSystem, path, `${JSON.stringify(key, undefined, 2)}\n`);
   } catch (error) {
     if (!(error instanceof KeystoreError) || error.fault !== "exists") throw error;
-    const present: unknown = JSON.parse(await readKeyText(fileSystem, path));
+    const present: unknown = JSON.parse(await readKeyText(path));
     if (JSON.stringify(present) !== JSON.stringify(key)) throw error;
   }
 }
@@ -123,7 +122,7 @@ export async function replaceLostRecords(options: TransferOptions, epoch: Epoch)
   const replaced: number[] = [];
   let locked: ProtectionRecordError | undefined;
   for (const number of await votingKeyNumbers(fileSystem, directory)) {
-    const { publicKey, recordDirectory } = await readVotingKey(fileSystem, directory, number, password, bls);
+    const { publicKey, recordDirectory } = await readVotingKey(directory, number, password, bls);
     try {
       await (await openProtectionRecord(fileSystem, recordDirectory, { genesis, publicKey })).close();
       continue;

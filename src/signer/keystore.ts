@@ -207,17 +207,17 @@ export async function writeKeyFile(fileSystem: FileSystem, path: string, text: s
 }
 
 /** Reads and decrypts a key file. Throws `KeystoreError`. */
-export async function readKeyFile(fileSystem: FileSystem, path: string, password: string): Promise<Uint8Array> {
-  return decryptKey(await readKeyText(fileSystem, path), password, path);
+export async function readKeyFile(path: string, password: string): Promise<Uint8Array> {
+  return decryptKey(await readKeyText(path), password, path);
 }
 
 /** Reads a key file without decrypting it. Throws `KeystoreError`. */
-export function readKeyText(_fileSystem: FileSystem, path: string): Promise<string> {
+export function readKeyText(path: string): Promise<string> {
   return Promise.resolve().then(() => readSecretText(path, KEYSTORE_BYTES_MAX));
 }
 
 /** Reads the first line of a password file. Throws `KeystoreError`. */
-export function readPasswordFile(_fileSystem: FileSystem, path: string): Promise<string> {
+export function readPasswordFile(path: string): Promise<string> {
   return Promise.resolve().then(() => {
     const [password = ""] = readSecretText(path, PASSWORD_BYTES_MAX).split(/\r?\n/);
     if (password === "") throw new KeystoreError("malformed", path, "the first line is empty; expected a password");

@@ -86,7 +86,7 @@ class KeyDirectory implements LocalKeys {
     for (const number of await votingKeyNumbers(fileSystem, directory)) {
       let entry = this.#entries.get(number);
       if (entry === undefined) {
-        entry = entryOf(await readVotingKey(fileSystem, directory, number, password, bls));
+        entry = entryOf(await readVotingKey(directory, number, password, bls));
         await this.#open(entry);
         this.#entries.set(number, entry);
         this.#notify();

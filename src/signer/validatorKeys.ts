@@ -86,13 +86,13 @@ export async function addVotingKey(options: CreateKeysOptions): Promise<VotingKe
     throw new KeystoreError("exists", directory, detail);
   }
   // All keys must have the same password.
-  await readVotingKey(fileSystem, directory, newest, password, bls);
+  await readVotingKey(directory, newest, password, bls);
   return createVotingKey(options, newest + 1);
 }
 
 /** Adds the next transport key. A running node switches to it once it appears on L1. */
 export async function addTransportKey(options: CreateKeysOptions): Promise<TransportKey> {
-  await readTransportKey(options.fileSystem, options.directory, options.password);
+  await readTransportKey(options.directory, options.password);
   return createTransportKey(options, NEXT_TRANSPORT_KEY_NAME);
 }
 
@@ -162,14 +162,13 @@ async function filesOf(fileSystem: FileSystem, directory: string): Promise<reado
 
 /** Reads one voting key. Throws `KeystoreError`. */
 export async function readVotingKey(
-  fileSystem: FileSystem,
   directory: string,
   number: number,
   password: string,
   bls: Pick<Bls, "publicKey">,
 ): Promise<VotingKey> {
   const path = votingKeyFile(directory, number);
-  const { secret: secretKey, stated } = await readOwnKey(fileSystem, path, password);
+  const { secret: secretKey, stated } = await readOwnKey(path, password);
   let publicKey: Uint8Array;
   try {
     publicKey = bls.publicKey(secretKey);
@@ -182,13 +181,9 @@ export async function readVotingKey(
 }
 
 /** Returns the secret in a key file, and the public key that the file states. */
-async function readOwnKey(
-  fileSystem: FileSystem,
-  path: string,
-  password: string,
-): Promise<{ secret: Uint8Array; stated: Uint8Array }> {
+async function readOwnKey(path: string, password: string): Promise<{ secret: Uint8Array; stated: Uint8Array }> {
   try {
-    const text = await readKeyText(fileSystem, path);
+    const text = await readKeyText(path);
     const secret = await decryptKey(text, password, path);
     return { secret, stated: Buffer.from(statedKey.parse(JSON.parse(text)).pubkey, "hex") };
   } catch (error) {
@@ -208,26 +203,21 @@ function requireStatedKey(path: string, stated: Uint8Array, derived: Uint8Array)
 
 /** Reads the transport key, or the next one. Throws `KeystoreError`. */
 export async function readTransportKey(
-  fileSystem: FileSystem,
   directory: string,
   password: string,
   name = TRANSPORT_KEY_NAME,
 ): Promise<TransportKey> {
   const path = `${directory}/${name}`;
-  const { secret: seed, stated } = await readOwnKey(fileSystem, path, password);
+  const { secret: seed, stated } = await readOwnKey(path, password);
   const publicKey = ed25519KeyOf(seed);
   requireStatedKey(path, stated, publicKey);
   return { seed, publicKey };
 }
 
 /** The next transport key. Undefined if there is none. Throws `KeystoreError`. */
-export async function readNextTransportKey(
-  fileSystem: FileSystem,
-  directory: string,
-  password: string,
-): Promise<TransportKey | undefined> {
+export async function readNextTransportKey(directory: string, password: string): Promise<TransportKey | undefined> {
   try {
-    return await readTransportKey(fileSystem, directory, password, NEXT_TRANSPORT_KEY_NAME);
+    return await readTransportKey(directory, password, NEXT_TRANSPORT_KEY_NAME);
   } catch (error) {
     if (error instanceof KeystoreError && error.fault === "missing") return undefined;
     throw error;
@@ -250,9 +240,9 @@ export async function openValidatorKeys(
   const newest = (await votingKeyNumbers(fileSystem, directory)).at(-1);
   if (newest === undefined) throw new KeystoreError("missing", directory, "the directory contains no voting key");
   const [voting, present, next] = await Promise.all([
-    readVotingKey(fileSystem, directory, newest, password, bls),
-    readTransportKey(fileSystem, directory, password),
-    readNextTransportKey(fileSystem, directory, password),
+    readVotingKey(directory, newest, password, bls),
+    readTransportKey(directory, password),
+    readNextTransportKey(directory, password),
   ]);
   return { voting, transport: next ?? present };
 }

@@ -9,7 +9,6 @@ import * as Header from "../../src/protocol/Header.ts";
 import * as Vote from "../../src/protocol/Vote.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import { readVotingKey } from "../../src/signer/validatorKeys.ts";
-import { nodeFileSystem } from "../../src/storage/nodeFileSystem.ts";
 
 /** Returns a tab script that replaces the worker's responses, keyed by URL without the query. `null` fails the request. */
 export function forgeResponses(responses: Readonly<Record<string, unknown>>): string {
@@ -41,7 +40,7 @@ export function secretKeysOf(
     members.map(async ({ validator }) => {
       const directory = layout.nodeDir(expectPresent(validators[Number(validator) - 1], "a validator").name);
       const password = readFileSync(join(directory, "password"), "utf8").trim();
-      return (await readVotingKey(nodeFileSystem, join(directory, "keys"), 1, password, nobleBls)).secretKey;
+      return (await readVotingKey(join(directory, "keys"), 1, password, nobleBls)).secretKey;
     }),
   );
 }

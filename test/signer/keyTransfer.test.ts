@@ -106,7 +106,7 @@ describe("keys moved to another machine", () => {
     const { publicKey } = await addTransportKey({ ...making, directory: moved });
     await replaceTransportKey(nodeFileSystem, moved);
     await importKeys({ ...common, directory }, await exportKeys({ ...common, directory: moved }));
-    expect((await readTransportKey(nodeFileSystem, directory, "pass")).publicKey).toEqual(publicKey);
+    expect((await readTransportKey(directory, "pass")).publicKey).toEqual(publicKey);
   });
 
   it("KEYS-3: never replace existing keys", async () => {

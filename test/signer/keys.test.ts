@@ -128,20 +128,20 @@ describe("key file", () => {
   it("KEYS-3: is rejected if other users can read it, as is a password file", async () => {
     const path = join(await temporary(), "file");
     await writeFile(path, "secret\nsecond line\n", { mode: 0o600 });
-    expect(await readPasswordFile(nodeFileSystem, path)).toBe("secret");
+    expect(await readPasswordFile(path)).toBe("secret");
     for (const mode of [0o640, 0o604, 0o601]) {
       await chmod(path, mode);
-      await expect(readPasswordFile(nodeFileSystem, path)).rejects.toMatchObject({ fault: "permissions" });
-      await expect(readKeyFile(nodeFileSystem, path, "")).rejects.toMatchObject({ fault: "permissions" });
+      await expect(readPasswordFile(path)).rejects.toMatchObject({ fault: "permissions" });
+      await expect(readKeyFile(path, "")).rejects.toMatchObject({ fault: "permissions" });
     }
-    await expect(readKeyFile(nodeFileSystem, `${path}x`, "")).rejects.toMatchObject({ fault: "missing" });
+    await expect(readKeyFile(`${path}x`, "")).rejects.toMatchObject({ fault: "missing" });
   });
 
   it("KEYS-2: is accepted at the maximum size, and rejected with one byte more", async () => {
     const path = join(await temporary(), "file");
     for (const [maximum, read] of [
-      [PASSWORD_BYTES_MAX, (): Promise<unknown> => readPasswordFile(nodeFileSystem, path)],
-      [KEYSTORE_BYTES_MAX, (): Promise<unknown> => readKeyFile(nodeFileSystem, path, EIP_PASSWORD)],
+      [PASSWORD_BYTES_MAX, (): Promise<unknown> => readPasswordFile(path)],
+      [KEYSTORE_BYTES_MAX, (): Promise<unknown> => readKeyFile(path, EIP_PASSWORD)],
     ] as const) {
       await writeFile(path, pbkdf2().padEnd(maximum, maximum === PASSWORD_BYTES_MAX ? "x" : " "), { mode: 0o600 });
       await expect(read()).resolves.toBeDefined();
@@ -206,8 +206,8 @@ describe("validator keys", () => {
     await expect(addTransportKey({ ...common, directory })).rejects.toMatchObject({ fault: "exists" });
     expect(await openValidatorKeys(nodeFileSystem, directory, "pass", bls)).toEqual({ voting, transport });
     await replaceTransportKey(nodeFileSystem, directory);
-    expect(await readTransportKey(nodeFileSystem, directory, "pass")).toEqual(transport);
-    expect(await readNextTransportKey(nodeFileSystem, directory, "pass")).toBeUndefined();
+    expect(await readTransportKey(directory, "pass")).toEqual(transport);
+    expect(await readNextTransportKey(directory, "pass")).toBeUndefined();
     for (let number = 3; number <= VOTING_KEYS_MAX; number++) await addVotingKey({ ...common, directory });
     await expect(addVotingKey({ ...common, directory })).rejects.toMatchObject({ fault: "exists" });
   });

@@ -5,7 +5,6 @@ import { codeOf, isPathError, messageOf } from "../../runtime/errors.ts";
 import { systemRandom } from "../../runtime/random.ts";
 import { readPasswordFile } from "../../signer/keystore.ts";
 import { writeFileDurably } from "../../storage/durableFile.ts";
-import { nodeFileSystem } from "../../storage/nodeFileSystem.ts";
 
 export interface Key {
   readonly seed: Uint8Array;
@@ -26,7 +25,7 @@ export function makeKeyFile(path: string): Uint8Array {
 }
 
 export async function readKeyFile(path: string): Promise<Key> {
-  const text = (await readPasswordFile(nodeFileSystem, path)).trim();
+  const text = (await readPasswordFile(path)).trim();
   const seed = isHex(text) ? fromHex(text) : new Uint8Array(0);
   if (seed.length !== ED25519_SEED_BYTES)
     throw new ConfigError([`${path} does not contain a key from \`crema op-sidecar keygen\``]);

@@ -75,7 +75,7 @@ export async function freezeClient(network: LocalNetwork, chain: LocalChain): Pr
   const secretKeys = await Promise.all(
     validators.map(async (validator) => {
       const directory = layout.nodeDir(validator.name);
-      const password = await readPasswordFile(nodeFileSystem, `${directory}/password`);
+      const password = await readPasswordFile(`${directory}/password`);
       return (await openValidatorKeys(nodeFileSystem, `${directory}/keys`, password, bls)).voting.secretKey;
     }),
   );
