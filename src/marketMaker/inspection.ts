@@ -26,8 +26,8 @@ export interface Inspection {
 /** The disk store puts a checksum before each value. An intact record of the log needs no second check. */
 const CHECKSUM_BYTES = 4;
 const DATABASE_FILE = /^(CURRENT|MANIFEST-\d+|\d+\.(log|ldb|sst))$/;
-/** LevelDB writes these before a new database has any content. */
-const FIRST_FILES = ["CURRENT", "MANIFEST-000001"];
+/** LevelDB writes this and CURRENT before a new database has any content. */
+const FIRST_MANIFEST = "MANIFEST-000001";
 
 /**
  * Reads a database of swap records, and rescues what it can from a damaged one. The damaged files are copied to a folder below
@@ -36,9 +36,7 @@ const FIRST_FILES = ["CURRENT", "MANIFEST-000001"];
 export async function inspect(path: string, keepIn: string): Promise<Inspection> {
   await mkdir(path, { recursive: true, mode: 0o700 });
   let files = await readFiles(path);
-  if ([...files.keys()].every((name) => FIRST_FILES.includes(name))) {
-    return { path, values: new Map(), isNew: true, damage: undefined };
-  }
+  if (isUnfinished(files)) return { path, values: new Map(), isNew: true, damage: undefined };
   const checksum = await createChecksum();
   let fault = await faultIn(path, files, checksum);
   if (fault === undefined) {
@@ -58,6 +56,11 @@ async function readFiles(path: string): Promise<ReadonlyMap<string, Buffer>> {
     files.set(name, await readFile(join(path, name)));
   }
   return files;
+}
+
+/** Whether the database has never been opened. A CURRENT that names a later manifest is what remains of a used one. */
+function isUnfinished(files: ReadonlyMap<string, Buffer>): boolean {
+  return [...files].every(([name, bytes]) => (name === "CURRENT" ? String(bytes).trim() : name) === FIRST_MANIFEST);
 }
 
 /** Finds the damage that LevelDB would pass over. */

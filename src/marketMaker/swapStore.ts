@@ -44,7 +44,8 @@ export async function openSwapStore(dataDir: string, logger: Logger): Promise<Sw
       (one, other) => Number(one.damage !== undefined) - Number(other.damage !== undefined),
     );
     for (const each of ordered) {
-      if (each.damage !== undefined) await ClassicLevel.destroy(each.path);
+      // A power cut can leave a new database with an empty manifest, which LevelDB refuses to open.
+      if (each.isNew || each.damage !== undefined) await ClassicLevel.destroy(each.path);
       const store = await openDiskStore(each.path);
       stores.push(store);
       await complete(store, each, all, logger);

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { ClassicLevel } from "classic-level";
@@ -72,6 +72,13 @@ const DAMAGES: readonly (readonly [string, (folder: string) => unknown, readonly
     NONCES.slice(0, 5),
   ],
   ["a missing table", (folder) => rmSync(fileIn(folder, /\.ldb$/)), NONCES.slice(0, 5)],
+  [
+    "the loss of everything but CURRENT",
+    (folder) => {
+      for (const pattern of [/^MANIFEST/, /\.log$/, /\.ldb$/]) rmSync(fileIn(folder, pattern));
+    },
+    NONCES,
+  ],
   ["one unreadable record", (folder) => overwrite(folder, 2), [2]],
 ];
 
@@ -102,6 +109,22 @@ describe("SWAP-4: swap records that have a mirror", () => {
     await overwrite(folder, 2);
     await overwrite(join(folder, "mirror"), 3);
     expect(await reopen(folder)).toEqual({ nonces: NONCES, loss: expect.stringContaining(recordOf(2).id) as unknown });
+  });
+
+  it.each([".", "mirror"])("survive a crash while the database in %s is replaced", async (database) => {
+    const folder = await filled(openMirrored);
+    const path = join(folder, database);
+    for (const name of readdirSync(path)) if (/^(MANIFEST|\d)/.test(name)) rmSync(join(path, name));
+    expect(await reopen(folder)).toEqual({ nonces: NONCES, loss: undefined });
+  });
+
+  it("survive a power cut while the mirror is created", async () => {
+    const folder = await filled(openDiskStore);
+    mkdirSync(join(folder, "mirror"));
+    // LevelDB syncs CURRENT, but not its first manifest.
+    writeFileSync(join(folder, "mirror", "CURRENT"), "MANIFEST-000001\n");
+    writeFileSync(join(folder, "mirror", "MANIFEST-000001"), "");
+    expect(await reopen(folder)).toEqual({ nonces: NONCES, loss: undefined });
   });
 
   it("stay deleted, and a probe leaves nothing behind", async () => {
