@@ -21,6 +21,8 @@ export interface Inspection {
   readonly isNew: boolean;
   /** What is damaged, and where the files are kept. Undefined if the database is intact. */
   readonly damage: string | undefined;
+  /** Whether the only damage is that the last write reads as zeros. A power cut can do that to a write in progress. */
+  readonly mayBePowerCut: boolean;
 }
 
 /** The disk store puts a checksum before each value. An intact record of the log needs no second check. */
@@ -28,6 +30,9 @@ const CHECKSUM_BYTES = 4;
 const DATABASE_FILE = /^(CURRENT|MANIFEST-\d+|\d+\.(log|ldb|sst))$/;
 /** LevelDB writes this and CURRENT before a new database has any content. */
 const FIRST_MANIFEST = "MANIFEST-000001";
+/** Writes take turns, so a power cut interrupts at most one record or probe, and the deletions before it. */
+const UNSYNCED_BYTES_MAX = 2 * 1024;
+const ZEROED_TAIL = "its log ends in zeros";
 
 /**
  * Reads a database of swap records, and rescues what it can from a damaged one. The damaged files are copied to a folder below
@@ -36,18 +41,19 @@ const FIRST_MANIFEST = "MANIFEST-000001";
 export async function inspect(path: string, keepIn: string): Promise<Inspection> {
   await mkdir(path, { recursive: true, mode: 0o700 });
   let files = await readFiles(path);
-  if (isUnfinished(files)) return { path, values: new Map(), isNew: true, damage: undefined };
+  if (isUnfinished(files)) return { path, values: new Map(), isNew: true, damage: undefined, mayBePowerCut: false };
   const checksum = await createChecksum();
   let fault = await faultIn(path, files, checksum);
   if (fault === undefined) {
     const { values, faults } = await readValues(path);
-    if (faults.length === 0) return { path, values, isNew: false, damage: undefined };
+    if (faults.length === 0) return { path, values, isNew: false, damage: undefined, mayBePowerCut: false };
     fault = faults.slice(0, 10).join("; ");
     files = await readFiles(path);
   }
   const kept = await keep(files, keepIn);
   const values = await rescue(kept, files, checksum);
-  return { path, values, isNew: false, damage: `${path} is damaged (${fault}), and its files are kept in ${kept}` };
+  const damage = `${path} is damaged (${fault}), and its files are kept in ${kept}`;
+  return { path, values, isNew: false, damage, mayBePowerCut: fault === ZEROED_TAIL };
 }
 
 async function readFiles(path: string): Promise<ReadonlyMap<string, Buffer>> {
@@ -71,8 +77,10 @@ async function faultIn(
 ): Promise<string | undefined> {
   const logs = [...files].filter(([name]) => name.endsWith(".log"));
   if (logs.length === 0) return "its log is missing";
-  const damaged = logs.find(([, bytes]) => salvageLog(bytes, checksum).state === "damaged");
-  if (damaged !== undefined) return `${damaged[0]} has a damaged record`;
+  const isDamaged = (bytes: Buffer): boolean => salvageLog(bytes, checksum).state === "damaged";
+  const damaged = logs.filter(([, bytes]) => isDamaged(bytes));
+  const broken = damaged.find(([, bytes]) => isDamaged(withoutZeroedTail(bytes)));
+  if (broken !== undefined) return `${broken[0]} has a damaged record`;
   try {
     await checkLevelDb(path);
   } catch (error) {
@@ -81,9 +89,13 @@ async function faultIn(
   }
   // A manifest that has lost its end hides whole tables, which LevelDB would then delete.
   const manifest = files.get(String(files.get("CURRENT")).trim());
-  return manifest !== undefined && salvageLog(manifest, checksum).state === "intact"
-    ? undefined
-    : "its manifest is damaged";
+  if (manifest === undefined || salvageLog(manifest, checksum).state !== "intact") return "its manifest is damaged";
+  return damaged.length > 0 ? ZEROED_TAIL : undefined;
+}
+
+function withoutZeroedTail(log: Buffer): Buffer {
+  const end = log.findLastIndex((byte) => byte !== 0) + 1;
+  return log.length - end <= UNSYNCED_BYTES_MAX ? log.subarray(0, end) : log;
 }
 
 /** Reads past damaged values. */

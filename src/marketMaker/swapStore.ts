@@ -61,7 +61,9 @@ export async function openSwapStore(dataDir: string, logger: Logger): Promise<Sw
 function noteLoss(file: string, found: readonly Inspection[], logger: Logger): string | undefined {
   const damage = found.flatMap((each) => each.damage ?? []).join("; ");
   const hasIntact = found.some((each) => !each.isNew && each.damage === undefined);
-  if (damage !== "" && hasIntact) logger.warn("restoring the swap records from their second copy", { damage });
+  // Both logs are written at the same time, so one power cut can leave the same mark on both.
+  const isWhole = hasIntact || found.every((each) => each.mayBePowerCut);
+  if (damage !== "" && isWhole) logger.warn("restoring the swap records from their second copy", { damage });
   else if (damage !== "") writeFileDurably(file, `${damage}\n`, { mode: 0o600 });
   if (!existsSync(file)) return undefined;
   const remedy = `Check the escrows for locks of this account that are still open (see "Damaged records" in docs/operating/market-maker.md), then delete ${file} and start again`;

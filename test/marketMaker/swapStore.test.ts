@@ -1,4 +1,13 @@
-import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 
 import { ClassicLevel } from "classic-level";
@@ -109,6 +118,25 @@ describe("SWAP-4: swap records that have a mirror", () => {
     await overwrite(folder, 2);
     await overwrite(join(folder, "mirror"), 3);
     expect(await reopen(folder)).toEqual({ nonces: NONCES, loss: expect.stringContaining(recordOf(2).id) as unknown });
+  });
+
+  it.each<[string, (log: string) => void]>([
+    ["all", (log) => appendFileSync(log, Buffer.alloc(53))],
+    ["the end", (log) => writeFileSync(log, readFileSync(log).fill(0, statSync(log).size - 20))],
+  ])("are not reported as lost if a power cut leaves zeros for %s of the last write in both logs", async (_, cut) => {
+    const folder = await filled(openMirrored);
+    const store = await openMirrored(folder);
+    await new SwapRecords(store).put(recordOf(10));
+    await new SwapRecords(store).probe();
+    await store.close();
+    for (const database of [".", "mirror"]) cut(logIn(join(folder, database)));
+    expect(await reopen(folder)).toEqual({ nonces: [...NONCES, 10], loss: undefined });
+  });
+
+  it("are reported as lost if both logs end in more zeros than a power cut explains", async () => {
+    const folder = await filled(openMirrored);
+    for (const log of [logIn(folder), logIn(join(folder, "mirror"))]) writeFileSync(log, readFileSync(log).fill(0));
+    expect((await reopen(folder)).loss).toContain(LOSS_FILE);
   });
 
   it.each([".", "mirror"])("survive a crash while the database in %s is replaced", async (database) => {
