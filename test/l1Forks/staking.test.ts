@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { hexlify, parseEther, Wallet } from "ethers";
+import { hexlify, parseEther, toQuantity, Wallet } from "ethers";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { z } from "zod";
 
@@ -10,9 +10,13 @@ import { constructions } from "../../deploy/constructions.ts";
 import { estimateCreation } from "../../deploy/cost.ts";
 import { deployNetwork } from "../../deploy/deployment.ts";
 import { connectTo, mined } from "../../src/cli/account.ts";
+import { withAccount } from "../../src/cli/staking/connection.ts";
+import { quotePayment } from "../../src/cli/staking/gas.ts";
+import { pay, spendingOf } from "../../src/cli/staking/payment.ts";
 import { createNativeBls } from "../../src/crypto/blsNative.ts";
 import { toHash } from "../../src/crypto/hash.ts";
 import type { AddressBook } from "../../src/l1/addressBook.ts";
+import { allowanceOf, approvalOf } from "../../src/l1/allowance.ts";
 import { readHeader } from "../../src/l1/blockHeader.ts";
 import { developmentTokenAt } from "../../src/l1/contracts.ts";
 import type { L1Client } from "../../src/l1/l1Client.ts";
@@ -107,6 +111,7 @@ describe.each(L1_FORKS)("under %s", (fork) => {
   });
   afterEach(() => {
     proxy.refuse = () => undefined;
+    proxy.lie = () => undefined;
   });
   afterAll(async () => {
     client.close();
@@ -164,5 +169,22 @@ describe.each(L1_FORKS)("under %s", (fork) => {
       method === "eth_simulateV1" ? { code: -32601, message: "method not found" } : undefined;
     expect(await crema("register", "send", ...(await registration("second")))).toMatchObject({ validator: 2 });
     expect(await crema("stake", "delegate", "--validator", "2", "--amount", "150")).toMatchObject({ amount: "150" });
+  });
+
+  it("revokes an approval that was still pending when the revocation was estimated", async () => {
+    const options = { addressBook: file("book.json", JSON.stringify(book)), l1Url: proxy.url };
+    await withAccount({ ...options, accountKeyFile: file("user.key", user.privateKey) }, async (account) => {
+      const spending = spendingOf(account);
+      const revocation = approvalOf(spending, 0n);
+      // Nodes estimate at the newest block, where there is nothing to revoke yet.
+      const idle = toQuantity(await client.provider.estimateGas({ ...revocation, from: user.address }));
+      proxy.lie = (method, params) =>
+        method === "eth_estimateGas" && JSON.stringify(params).includes(revocation.data) ? idle : undefined;
+      const call = await account.table.delegate.populateTransaction(77, 5n, 1n);
+      const { most, approvalMost } = await quotePayment(account, spending, call, 5n);
+      const fee = { gas: most, approvalGas: approvalMost, prices: {} };
+      await expect(pay(account, call, { amount: 5n }, { json: true, fee })).rejects.toThrow("there is no validator 77");
+      expect(await allowanceOf(spending)).toBe(0n);
+    });
   });
 });

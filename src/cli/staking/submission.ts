@@ -97,9 +97,9 @@ async function broadcast({ client }: Account, transaction: string): Promise<Tran
 async function priced(signer: BaseWallet, call: Call, { fee }: Waiting): Promise<TransactionRequest> {
   const request = await signer.populateTransaction({ ...call, ...fee?.prices });
   const estimate = BigInt(request.gasLimit ?? 0);
-  const wanted = withMargin(estimate);
-  const most = fee?.gas ?? wanted;
-  if (estimate <= most) return { ...request, gasLimit: wanted < most ? wanted : most };
+  // The whole quote is the limit, because an estimate ignores pending transactions, such as the approval to be revoked.
+  const gasLimit = fee?.gas ?? withMargin(estimate);
+  if (estimate <= gasLimit) return { ...request, gasLimit };
   throw new TransactionError("the fee would be higher than quoted, so nothing was sent: run this again");
 }
 
