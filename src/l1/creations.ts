@@ -3,7 +3,9 @@ import { dataLength, dataSlice, getCreateAddress, keccak256, type Provider } fro
 import { fromHex, toHex, type Hex } from "../codec/hex.ts";
 import type { AddressBook } from "./addressBook.ts";
 import { HISTORY_REMEDY, L1HistoryError } from "./history.ts";
+import { L1DataError } from "./l1Errors.ts";
 import { blockIfKept } from "./pastEvents.ts";
+import { mapInBatches } from "./ranges.ts";
 
 /** How a contract was created. */
 export interface Creation {
@@ -72,6 +74,8 @@ export type Origin = "genuine" | "foreign" | "unknown";
 const LAUNCHED_AT_MIN = Date.UTC(2026, 0) / 1_000;
 /** Endpoints commonly keep the state of about this many blocks. */
 const STATE_DEPTHS = [10_000, 100];
+/** How far below a missing block to look for one that the endpoint still has. */
+const OLDER_DEPTHS = [1, 2, 4, 8, 16, 32, 64, 128];
 
 /**
  * Whether the stake table of an address book was created with this code. Comparing its deployed code is not enough: a
@@ -107,13 +111,26 @@ export async function originOfStakeTable(
   for (let number = first; number <= last; number++) {
     if ((await blockIfKept(provider, number))?.timestamp !== launchedAt) break;
     const origin = await search(number, 0);
-    if (origin !== undefined) return typeof origin === "number" ? "unknown" : origin;
+    if (origin !== undefined) return typeof origin === "number" ? unknownIfDropped(provider, origin) : origin;
   }
   if (!isOldest) return "foreign";
   // The forger chooses `launchedAt` too, but cannot put the contract into an old state.
   const blocks = [first, ...STATE_DEPTHS.map((depth) => newest - depth)].filter((number) => number >= first);
   const absences = await Promise.all(blocks.map((number) => wasAbsent(provider, book, number)));
-  return absences.includes(true) ? "foreign" : "unknown";
+  return absences.includes(true) ? "foreign" : unknownIfDropped(provider, first - 1);
+}
+
+/**
+ * Endpoints drop their oldest blocks first, so this throws if one has older transactions than a missing block. A forger could
+ * otherwise skip the check by naming the newest block, which a node behind a load balancer often lacks.
+ */
+async function unknownIfDropped(provider: Provider, missing: number): Promise<"unknown"> {
+  const numbers = OLDER_DEPTHS.map((depth) => missing - depth).filter((number) => number > 0);
+  const older = await mapInBatches(numbers, (number) => blockIfKept(provider, number));
+  if (older.every((block) => block === undefined || block.length === 0)) return "unknown";
+  throw new L1DataError(
+    `the Ethereum endpoint did not return block ${String(missing)}, although it has older ones: try again, or use another endpoint`,
+  );
 }
 
 /** Finds the first block after `gone` that the endpoint has, and that is not older than `time`. */

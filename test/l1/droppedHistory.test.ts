@@ -208,6 +208,26 @@ it('STAKE-13: "block not found" also means that the creation is unknown', async 
   expect(await check()).toBe("unknown");
 });
 
+describe("STAKE-13: a block that is missing from a full history never skips the check", () => {
+  /** Behind a load balancer, one node may announce a block that another does not have yet. */
+  function withhold(block: number): void {
+    proxy.behave = (method, [number]) =>
+      method === "eth_getBlockByNumber" && Number(number) === block ? { result: null } : undefined;
+  }
+
+  it.each([0, 2])("if the address book names it, and it is %i blocks deep", async (depth) => {
+    const deployedAtBlock = (await anvil.provider.getBlockNumber()) - depth;
+    withhold(deployedAtBlock);
+    await expect(check({ deployedAtBlock })).rejects.toThrow("although it has older ones");
+  });
+
+  it("if it is the one that created the stake table", async () => {
+    // The token comes first.
+    withhold(book.deployedAtBlock + 2);
+    await expect(check()).rejects.toThrow("although it has older ones");
+  });
+});
+
 it("the SDK says so if the state of the finalized block is gone", async () => {
   proxy.pruning = { states: 1 };
   const provider = l1Provider({ urls: [proxy.url], chainId: BigInt(CHAIN_ID) });
