@@ -208,6 +208,20 @@ it('STAKE-13: "block not found" also means that the creation is unknown', async 
   expect(await check()).toBe("unknown");
 });
 
+it("STAKE-13: the warning about the creation is in the JSON, and in the summary of a payment", async () => {
+  proxy.pruning = { logs: GETH, blocks: GETH };
+  const run = async (line: string): Promise<{ terms?: object }> =>
+    JSON.parse((await send(staker, `${line} --json`)).stdout) as { terms?: object };
+  const warnings = [expect.stringContaining("its creation could not be checked")];
+  const delegate = "stake delegate --validator 3 --amount 5";
+  const planned = await run(`${delegate} --dry-run`);
+  expect(planned).toMatchObject({ warnings });
+  expect(planned.terms).toHaveProperty(["NOT CHECKED"], expect.stringContaining(book.stakeTable));
+  expect(await run(delegate)).toMatchObject({ warnings });
+  expect((await run("stake undelegate --validator 1 --all --dry-run")).terms).not.toHaveProperty(["NOT CHECKED"]);
+  expect(await run(`${delegate} --dry-run --stake-table ${book.stakeTable}`)).not.toHaveProperty("warnings");
+});
+
 describe("STAKE-13: a block that is missing from a full history never skips the check", () => {
   /** Behind a load balancer, one node may announce a block that another does not have yet. */
   function withhold(block: number): void {

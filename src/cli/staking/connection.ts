@@ -75,6 +75,8 @@ export interface Readable {
 export interface Account extends Readable {
   readonly signer: Signer;
   readonly address: string;
+  /** Set if the contracts could not be fully checked. The warning has already been printed. */
+  readonly warning?: string | undefined;
   /** Explains the next request on the wallet's page. */
   readonly explain?: BrowserWallet["explain"];
 }
@@ -94,11 +96,12 @@ export async function withAccount<T>(options: AccountOptions, work: (account: Ac
     }
     const checking = requireGenuineContracts(client.provider, book, genuineCode(), stakeTable);
     const isUnknown = (await busy("Checking the contracts", checking, options)) === "unknown";
-    const doubt = isUnknown ? `${CREATION_UNKNOWN} To confirm the address, pass it as --stake-table.` : undefined;
-    if (doubt !== undefined) printNotice(`warning: stake table ${book.stakeTable}: ${doubt}`);
+    const remedy = "To have the command compare the addresses, pass the trusted one as --stake-table.";
+    const warning = isUnknown ? `stake table ${book.stakeTable}: ${CREATION_UNKNOWN} ${remedy}` : undefined;
+    if (warning !== undefined) printNotice(`warning: ${warning}`);
     const contracts = await contractsOf(options, client, book);
-    if (key !== undefined) return work({ ...contracts, signer: key.connect(client.provider), address: key.address });
-    return withBrowserWallet(options, contracts, doubt, work);
+    if (key === undefined) return withBrowserWallet(options, contracts, (account) => work({ ...account, warning }));
+    return work({ ...contracts, signer: key.connect(client.provider), address: key.address, warning });
   });
 }
 
@@ -112,7 +115,6 @@ function openKey({ accountKeyFile, accountPasswordFile }: AccountOptions): Promi
 async function withBrowserWallet<T>(
   { l1Url }: AccountOptions,
   contracts: Readable,
-  doubt: string | undefined,
   work: (account: Account) => Promise<T>,
 ): Promise<T> {
   // Imported lazily, because most commands do not need the wallet server.
@@ -122,7 +124,7 @@ async function withBrowserWallet<T>(
   const signer = await openBrowserWallet({ chainId, provider: client.provider, l1Url, say: printNotice });
   try {
     const explain: BrowserWallet["explain"] = (title, terms) => {
-      signer.explain(title, doubt === undefined ? terms : [...terms, ["not checked", doubt]]);
+      signer.explain(title, terms);
     };
     return await work({ ...contracts, signer, address: await signer.getAddress(), explain });
   } finally {

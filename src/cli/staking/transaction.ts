@@ -53,7 +53,8 @@ export function addTransactionAction(command: Command, planOf: Planner["plan"]):
       options,
       await withAccount(options, async (account) => {
         const planning = explained(planOf(account, options), account.token.exact);
-        return execute(account, options, await busy("Querying Ethereum", planning, options));
+        const { text, value } = await execute(account, options, await busy("Querying Ethereum", planning, options));
+        return { text, value: account.warning === undefined ? value : { ...value, warnings: [account.warning] } };
       }),
     );
   });
@@ -62,7 +63,7 @@ export function addTransactionAction(command: Command, planOf: Planner["plan"]):
 async function execute(account: Account, options: AccountOptions, plan: Plan): Promise<Report> {
   const { title, payment, call } = plan;
   const checked = await busy("Simulating the transaction", check(account, plan), options);
-  const terms = [...plan.terms, ...checked.terms];
+  const terms = [...plan.terms, ...checked.terms, ...doubtsOf(account, plan)];
   printNotice(`\n${title}\n\n${paragraphs(terms, lineWidth())}\n`);
   if (options.dryRun === true) {
     return { text: "nothing was sent", value: { dryRun: true, title, terms: Object.fromEntries(terms) } };
@@ -80,6 +81,13 @@ async function execute(account: Account, options: AccountOptions, plan: Plan): P
     text: `${text}\n(transaction ${hash})`,
     value: { ...value, transaction: hash, block: blockNumber, fee: formatEther(fee) },
   };
+}
+
+/** Repeats the warning next to the prompt, and on a wallet's page, if tokens go to contracts that may be forged. */
+function doubtsOf({ warning, book }: Account, { payment }: Plan): Plan["terms"] {
+  if (warning === undefined || payment === undefined) return [];
+  const risk = `the endpoint cannot show how stake table ${book.stakeTable} was created. If it is forged, you lose what you pay`;
+  return [["NOT CHECKED", `${risk}. Compare this address with one from a source that you trust`]];
 }
 
 /** A signal aborts the work, which can then revoke an approval. A later Ctrl-C or SIGTERM kills the process. */
