@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { hexlify, parseEther, toQuantity, Wallet } from "ethers";
+import { hexlify, NonceManager, parseEther, toQuantity, Wallet } from "ethers";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { z } from "zod";
 
@@ -171,7 +171,7 @@ describe.each(L1_FORKS)("under %s", (fork) => {
     expect(await crema("stake", "delegate", "--validator", "2", "--amount", "150")).toMatchObject({ amount: "150" });
   });
 
-  it("revokes an approval that was still pending when the revocation was estimated", async () => {
+  it.each(["a key file", "a wallet"])("%s revokes an approval that is still pending", async (kind) => {
     const options = { addressBook: file("book.json", JSON.stringify(book)), l1Url: proxy.url };
     await withAccount({ ...options, accountKeyFile: file("user.key", user.privateKey) }, async (account) => {
       const spending = spendingOf(account);
@@ -183,7 +183,11 @@ describe.each(L1_FORKS)("under %s", (fork) => {
       const call = await account.table.delegate.populateTransaction(77, 5n, 1n);
       const { most, approvalMost } = await quotePayment(account, spending, call, 5n);
       const fee = { gas: most, approvalGas: approvalMost, prices: {} };
-      await expect(pay(account, call, { amount: 5n }, { json: true, fee })).rejects.toThrow("there is no validator 77");
+      // Like a browser wallet, this signer estimates the gas itself unless it is given a limit.
+      const signer = kind === "a wallet" ? new NonceManager(account.signer) : account.signer;
+      await expect(pay({ ...account, signer }, call, { amount: 5n }, { json: true, fee })).rejects.toThrow(
+        "there is no validator 77",
+      );
       expect(await allowanceOf(spending)).toBe(0n);
     });
   });

@@ -124,9 +124,11 @@ function takesTokens({ book }: Account, { logs }: TransactionReceipt): boolean {
 async function revoke(account: Account, waiting: Waiting, cause: unknown): Promise<void> {
   const spending = spendingOf(account);
   printNotice(`${describeError(cause)}\nRevoking the approval…`);
+  // An estimate would ignore a pending approval, and so miss the cost of clearing it.
+  const call = { ...approvalOf(spending, 0n), ...(waiting.fee && { gasLimit: waiting.fee.gas }) };
   try {
     // This must happen even if the user has stopped the payment.
-    await submit(account, approvalOf(spending, 0n), { ...waiting, stop: new AbortController().signal });
+    await submit(account, call, { ...waiting, stop: new AbortController().signal });
   } catch (error) {
     throw new ApprovalLeftError(
       `${describeError(cause)}. The stake table ${spending.spender} may still take your tokens, because revoking the approval also failed: ${describeError(error)}`,

@@ -22,6 +22,8 @@ import { withMargin } from "./gas.ts";
 export interface Call {
   readonly to: string;
   readonly data: string;
+  /** Replaces the estimate, in a browser wallet too. */
+  readonly gasLimit?: bigint;
 }
 
 /** When to warn that a transaction is slow. With a block every 12 seconds, most are mined much sooner. */
@@ -97,7 +99,6 @@ async function broadcast({ client }: Account, transaction: string): Promise<Tran
 async function priced(signer: BaseWallet, call: Call, { fee }: Waiting): Promise<TransactionRequest> {
   const request = await signer.populateTransaction({ ...call, ...fee?.prices });
   const estimate = BigInt(request.gasLimit ?? 0);
-  // The whole quote is the limit, because an estimate ignores pending transactions, such as the approval to be revoked.
   const gasLimit = fee?.gas ?? withMargin(estimate);
   if (estimate <= gasLimit) return { ...request, gasLimit };
   throw new TransactionError("the fee would be higher than quoted, so nothing was sent: run this again");
