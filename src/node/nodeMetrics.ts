@@ -30,7 +30,7 @@ export function registerNodeMetrics(registry: Registry, ports: NodeMetricsPorts)
     for (const [part, bytes] of Object.entries(await ports.storeBytes())) gauges.store.set({ part }, bytes);
     for (const [what, count] of Object.entries(ports.core.sizes())) gauges.sizes.set({ what }, count);
   };
-  // prom-client calls `collect` on all gauges at once, so they share a single read.
+  // The library calls `collect` on all gauges at once, so they share a single read.
   let reading: Promise<void> | undefined;
   const collect = (): Promise<void> => {
     reading ??= read().finally(() => (reading = undefined));

@@ -13,7 +13,7 @@ import { segmentName } from "../storage/writeAheadLogSegment.ts";
  * - The marker names the newest segment and its identity. This covers a restore that leaves no witness at all.
  *
  * Both are updated only after the log is durable, so a crash can leave them behind the log, but never ahead of it.
- * Neither holds a vote: if one is missing or unreadable, it is made anew. Version 0.1.0 ignores both.
+ * Neither holds a vote: if one is missing or unreadable, it is recreated. Version 0.1.0 ignores both.
  */
 
 export const MARKER = "record.id";
