@@ -50,13 +50,14 @@ const headSchema = z.looseObject({ number: quantity, timestamp: quantity });
  * the error then becomes one that `untilAnswered` retries.
  */
 export async function onceSynced<T>(rpc: Rpc, { clock, signal }: StartupPorts, check: () => Promise<T>): Promise<T> {
-  // The head is read first, because the node may catch up right after the check.
-  const head = await callFor(rpc, headSchema, "eth_getBlockByNumber", ["latest", false], { signal });
-  const ageMs = clock.wallMs() - Number(head.timestamp) * 1_000;
   try {
     return await check();
   } catch (error) {
-    if (!(error instanceof ConfigError) || ageMs <= HEAD_AGE_MS_MAX) throw error;
+    if (!(error instanceof ConfigError)) throw error;
+    const head = await callFor(rpc, headSchema, "eth_getBlockByNumber", ["latest", false], { signal });
+    const ageMs = clock.wallMs() - Number(head.timestamp) * 1_000;
+    // The node may have caught up since the check.
+    if (ageMs <= HEAD_AGE_MS_MAX) return check();
     const age = `its newest block ${String(head.number)} is ${String(Math.floor(ageMs / 60_000))} minutes old`;
     throw new NodeBehindError(`${error.problems.join("; ")}, but the node may still be syncing: ${age}`);
   }
