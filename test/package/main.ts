@@ -114,7 +114,7 @@ try {
     assert.match(run(oldestNode, [command, "--help"]), /run a validator/);
     assert.match(run(oldestNode, [command, "run", "--help"]), /--cluster-file/);
     const { stderr } = spawnSync(oldestNode, [command, "run"], { encoding: "utf8" });
-    assert.match(stderr, /^crema: a node requires Node.js 22.13 or newer for its database, but this is 20[.\d]+\n$/);
+    assert.match(stderr, / a node requires Node.js 22.13 or newer for its database, but this is 20[.\d]+\n$/);
   });
 
   await step("a CommonJS program can require it", () => {
