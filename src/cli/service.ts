@@ -34,7 +34,10 @@ export async function runNode(level: LogLevel, create: (ports: NodePorts) => Nod
     const started = await Promise.race([node.start(), fault.promise, aborted(signal)]);
     // Startup may be stuck waiting for L1. Exiting now is safe, because a node survives even `kill -9`.
     if (started === undefined) process.exit();
-    if (!(started instanceof Error)) logger.info("ready", { ...started });
+    if (!(started instanceof Error)) {
+      logger.info("started", { ...started });
+      void node.working.then(() => logger.info("ready", { ...started, problems: undefined }));
+    }
     const error = await Promise.race([fault.promise, aborted(signal)]);
     if (error !== undefined) {
       logger.error("stopping after a fault", { error });

@@ -56,6 +56,7 @@ import { networkDecoder } from "./peerAddress.ts";
 import { createConsensusMetrics, measuredSigner } from "./consensusMetrics.ts";
 import { registerNodeMetrics } from "./nodeMetrics.ts";
 import type { NodeConfig } from "./nodeConfig.ts";
+import { isBroken } from "./problems.ts";
 import { watchRegistration } from "./registrationWatch.ts";
 import { SourceWatch } from "./sourceWatch.ts";
 import { storeSize } from "./storeSize.ts";
@@ -86,6 +87,8 @@ export interface Started {
 export interface Node {
   /** Starts every part. If one fails, closes those that have already started. */
   start(): Promise<Started>;
+  /** Resolves once the node has started and nothing is broken. It may still be catching up, or waiting for peers. */
+  readonly working: Promise<void>;
   /** Closes every part in reverse order. May be called at any time, and more than once. */
   stop(): Promise<void>;
 }
@@ -133,12 +136,14 @@ export function createNode(config: NodeConfig, role: Role, ports: NodePorts): No
   let recoveries = 0;
   let starting: Promise<unknown> = Promise.resolve();
   let restarting = new AbortController();
+  const working = Promise.withResolvers<undefined>();
   const begin = (): Promise<Started> => {
     restarting = new AbortController();
     const started = startParts({
       ...{ config, role, cluster, book, parts, registry: new Registry(), restart },
       ports: { ...ports, onFatal },
       restarting: restarting.signal,
+      onWorking: () => working.resolve(undefined),
     });
     starting = started.catch(() => undefined);
     return started;
@@ -177,11 +182,12 @@ export function createNode(config: NodeConfig, role: Role, ports: NodePorts): No
         throw error;
       }
     },
+    working: working.promise,
     stop: () => parts.close(),
   };
 }
 
-/** The cache of L1 events in the data directory. It is safe to delete. */
+/** The cache of L1 events in the data directory. */
 const L1_EVENTS_FILE = "l1-events";
 
 /** How many times one process replaces a corrupt database. Beyond that, the disk itself is probably failing. */
@@ -198,6 +204,7 @@ interface Context {
   readonly restart: (change: () => Promise<void> | void) => void;
   /** Aborts when the parts are about to be closed and started again. */
   readonly restarting: AbortSignal;
+  readonly onWorking: () => void;
 }
 
 async function startParts(context: Context): Promise<Started> {
@@ -240,10 +247,16 @@ async function startParts(context: Context): Promise<Started> {
   await core.start();
   // Another node would vote no better because its gateway works, so the signer is not told about that.
   own?.watch(() => health().problems.every(({ code }) => code === "gateway"));
+  let hasStarted = false;
+  const checkHealth = (): Health => {
+    const found = health();
+    if (hasStarted && !isBroken(found)) context.onWorking();
+    return found;
+  };
   // The health is tracked and logged even if nobody asks for it.
   parts.add(
     "health checks",
-    every(clock, HEALTH_MS, () => void health()),
+    every(clock, HEALTH_MS, () => void checkHealth()),
     (cancel) => {
       cancel();
     },
@@ -252,7 +265,8 @@ async function startParts(context: Context): Promise<Started> {
   registerNodeMetrics(context.registry, { core, l1: follower, health, clock, storeBytes: sizeOfStores(context) });
   // A gateway that never starts must not hold up a restart.
   const api = await Promise.race([gateway.start(), aborted(context.restarting)]);
-  const problems = health()
+  hasStarted = api !== undefined;
+  const problems = checkHealth()
     .problems.map(({ code }) => code)
     .join(", ");
   return { role, api: api ?? "", network: transport.address, genesis, ...(problems !== "" && { problems }) };

@@ -1,4 +1,4 @@
-import type { HealthProblem } from "../api/nodeQueries.ts";
+import type { Health, HealthProblem } from "../api/nodeQueries.ts";
 import { span } from "../runtime/span.ts";
 
 /** Every problem that a node can have, and what to do about it. Metrics and alerts use the same names. */
@@ -102,6 +102,22 @@ const LASTING: ReadonlySet<NodeProblem> = new Set([
   "slashed",
   "clock",
 ]);
+
+/** Failures of this machine, or of a service that it depends on. */
+const LOCAL: ReadonlySet<string> = new Set<NodeProblem>([
+  "gateway",
+  "l1-silent",
+  "l1-stalled",
+  "signer-unreachable",
+  "signer-refuses",
+]);
+
+/** Whether something is broken. With any other problem, a node may just be waiting for the rest of the network to start. */
+export function isBroken({ duty, problems }: Health): boolean {
+  return problems.some(
+    ({ code, isLasting }) => isLasting || LOCAL.has(code) || (code === "no-source" && duty === "observer"),
+  );
+}
 
 /** A problem that was found, with its circumstances. */
 export interface Finding {

@@ -137,6 +137,8 @@ describe("crema run, as a process", () => {
     const node = await validator({ l1Urls: `http://127.0.0.1:${String(port)}` });
     await until(() => answers(node.api));
     expect(node.output()).toContain("L1 is not responding");
+    await until(() => node.output().includes('"msg":"started"'));
+    expect(node.output()).not.toContain('"msg":"ready"');
     const dataDir = join(l1.layout.dataDir, "late-l1");
     mkdirSync(dataDir);
     await l1.chain.mine(3);
@@ -150,6 +152,7 @@ describe("crema run, as a process", () => {
     });
     await new Promise<void>((resolve) => proxy.listen(port, "127.0.0.1", resolve));
     await until(() => node.output().includes("L1 is responding"));
+    await until(() => node.output().includes('"msg":"ready"'));
     node.child.kill("SIGTERM");
     expect(await node.exitCode).toBe(0);
     proxy.close();
