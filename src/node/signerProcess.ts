@@ -74,7 +74,17 @@ export async function runSigner(config: SignerConfig, logger: Logger, signal: Ab
           throw new ConfigError([`listen: cannot bind to ${config.listen}: ${messageOf(error)}`]);
         })
       : listen(server, { what: "the signer", host: address.host, port: address.port, settings: "listen" }));
-    logger.info("ready", { listen: config.listen, keys: keys.signers().length });
+    const fields = (): { listen: string; keys: number } => ({ listen: config.listen, keys: keys.signers().length });
+    logger.info("started", fields());
+    let isReady = false;
+    const announce = (): void => {
+      // Local keys are on standby only if none of them can sign.
+      if (isReady || keys.isStandby()) return;
+      isReady = true;
+      logger.info("ready", fields());
+    };
+    keys.onChange(announce);
+    announce();
     if (!signal.aborted) await ended;
   } finally {
     service.close();
