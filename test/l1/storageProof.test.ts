@@ -1,3 +1,4 @@
+import { decodeRlp, encodeRlp, keccak256 } from "ethers";
 import { describe, expect, it } from "vitest";
 
 import { L1DataError } from "../../src/l1/l1Errors.ts";
@@ -33,6 +34,15 @@ describe.each(vectors.nodes)("storage proofs of $source", (node) => {
     expect(client.time).toBe(BigInt(node.block.timestamp));
     expect(adoptArguments(client, latest)[3]).toEqual(latest);
     expect(() => adoptArguments(client, { ...latest, height: Height(4n) })).toThrow(L1DataError);
+  });
+
+  it("work with the header fields of Glamsterdam", async () => {
+    const [osaka] = await learnArguments(nodeOf(node), l1Hash, stakeTable, CommitteeId(1n));
+    const added = { blockAccessListHash: `0x${"ba".repeat(32)}`, slotNumber: "0x1234" };
+    const header = encodeRlp([...(decodeRlp(osaka) as string[]), ...Object.values(added)]);
+    const hash = toHash(keccak256(header));
+    const [proven] = await learnArguments(nodeOf(node, { ...added, hash }), hash, stakeTable, CommitteeId(1n));
+    expect(keccak256(proven)).toBe(hash);
   });
 
   it("give specific errors for a missing committee and for unknown header fields", async () => {
