@@ -55,6 +55,8 @@ export async function startGeth(processes: Processes, options: GethOptions): Pro
       ...["--gcmode", "archive", "--state.scheme", "hash"],
       ...["--networkid", String(chainId), "--miner.gaslimit", String(BLOCK_GAS), "--ipcdisable"],
       ...["--http", "--http.port", String(port), "--http.api", "eth,net,web3,txpool"],
+      // The page reads L1 from the browser. Only local pages may, because the development account is unlocked.
+      ...["--http.corsdomain", "http://127.0.0.1:*,http://localhost:*"],
     ],
     env: {},
     cwd: options.dataDir,
