@@ -9,7 +9,7 @@ import { withoutRepeats } from "../runtime/withoutRepeats.ts";
 import type { Source } from "../sync/fetcher.ts";
 import { gatewaySource, probeGateway, type Probe } from "./gatewaySource.ts";
 
-/** How often each gateway is asked for its status. */
+/** The interval between status requests to each gateway. */
 export const PROBE_MS = 30_000;
 const PROBE_TIMEOUT_MS = 10_000;
 /** The outcome of a request counts for this long, because a gateway that has failed is rarely asked again. */
