@@ -74,8 +74,13 @@ export function createPorts(config: RelayerConfig, signer: CheckedSigner, clock:
   const book = readAddressBook(config.addressBook);
   const chainId = BigInt(book.chainId);
   const l1Client = createL1Client({
-    ...{ urls: config.l1Urls, chainId, finality: config.l1Finality, timeoutMs: config.l1TimeoutMs, agreement: true },
-    ...{ clock, logger },
+    urls: config.l1Urls,
+    chainId,
+    finality: config.l1Finality,
+    timeoutMs: config.l1TimeoutMs,
+    agreement: true,
+    clock,
+    logger,
   });
   const cacheFile = join(config.dataDir, "l1-events");
   const snapshot = config.l1Snapshot === null ? {} : { snapshotFile: config.l1Snapshot };
@@ -83,7 +88,11 @@ export function createPorts(config: RelayerConfig, signer: CheckedSigner, clock:
   const l1 = createL1Reader(book, l1Client.provider, stake);
   const nodes = createNodes({ urls: config.nodeUrls, timeoutMs: config.nodeTimeoutMs, logger });
   return {
-    ...{ book, l1Client, signer, stake, reader: l1 },
+    book,
+    l1Client,
+    signer,
+    stake,
+    reader: l1,
     ...onChain(l1Client, config, signer, clock, logger),
     nodes: signedOnly(nodes, stake, domainOf(book), logger),
     posted: [createPostedBlocks(l1Client, book)],
@@ -148,14 +157,21 @@ function createRemotePorts(
   const remoteBook = readRemoteBook(settings.addressBook);
   const chainId = BigInt(remoteBook.chainId);
   const client = createL1Client({
-    ...{ urls: settings.urls, chainId, finality: { kind: "tag" }, timeoutMs: config.l1TimeoutMs, agreement: true },
-    ...{ clock, logger },
+    urls: settings.urls,
+    chainId,
+    finality: { kind: "tag" },
+    timeoutMs: config.l1TimeoutMs,
+    agreement: true,
+    clock,
+    logger,
   });
   const book = { ...l1Book, lightClient: remoteBook.lightClient, deployedAtBlock: remoteBook.deployedAtBlock };
   const l1 = createL1Reader(l1Book, l1Client.provider, stake);
   const remote = createRemoteReader(remoteBook, client, stake);
   const view = {
-    ...{ remote, ask: askForProofs(l1Client), lightClient: l1Book.lightClient },
+    remote,
+    ask: askForProofs(l1Client),
+    lightClient: l1Book.lightClient,
     liftFrozenAt: BigInt(settings.liftFrozenAt),
     standing: async () => ({ ...(await l1.standing()), ...(await l1.head()) }),
     numberOf: async (block: Hash) => (await l1Client.blockByHash(block))?.number,
@@ -163,7 +179,10 @@ function createRemotePorts(
   const ports: Ports = {
     ...onL1,
     ...onChain(client, config, signer, clock, logger),
-    ...{ book, l1Client: client, reader: remote, posted: [createPostedBlocks(client, book)] },
+    book,
+    l1Client: client,
+    reader: remote,
+    posted: [createPostedBlocks(client, book)],
     signer,
     queue: queueName(signer.address, chainId),
     createDuties: (sources) => createRemoteDuties(sources, view),
@@ -187,7 +206,12 @@ export function createSources(
 ): ClientSources {
   const { book, reader, stake, nodes, posted, freezes } = ports;
   return {
-    ...{ reader, stake, nodes, posted, freezes, logger },
+    reader,
+    stake,
+    nodes,
+    posted,
+    freezes,
+    logger,
     contracts: book,
     domain: domainOf(book),
     preflight: (to, data) => preflight(ports, to, data),

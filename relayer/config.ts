@@ -407,7 +407,10 @@ export function configForRemote(config: RelayerConfig, remote: RemoteClientConfi
   const { postEverySeconds, feeCeilingGwei, minTipGwei } = remote;
   return {
     ...config,
-    ...{ postEverySeconds, minTipGwei, feeCeilingGwei, urgentFeeCeilingGwei: feeCeilingGwei },
+    postEverySeconds,
+    minTipGwei,
+    feeCeilingGwei,
+    urgentFeeCeilingGwei: feeCeilingGwei,
     postEveryBlocks: Number.MAX_SAFE_INTEGER,
     maxTipGwei: config.maxTipGwei < feeCeilingGwei ? config.maxTipGwei : feeCeilingGwei,
   };

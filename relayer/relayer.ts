@@ -306,7 +306,10 @@ export class Relayer {
     }
     const { backend, ports, config, clock, logger, metrics } = this.#options;
     this.#worker = startWorker(backend, {
-      ...{ clock, logger, queue: ports.queue, pollMs: config.pollMs },
+      clock,
+      logger,
+      queue: ports.queue,
+      pollMs: config.pollMs,
       offer: async (intent, askedAtMs) => {
         if (this.#session === undefined) throw new Error("standing by");
         const status = await this.#session.manager.offer(intent, askedAtMs).catch((error: unknown) => {

@@ -61,7 +61,13 @@ function manifestOf(repository: Repository): object {
     Object.fromEntries(names.map((each) => [each, `^${repository.dependencies[each]!}`]));
   const programs = (path: string): object => ({ types: built(path, ".d.ts"), default: built(path, ".js") });
   return {
-    ...{ name, version, description, license, type, engines, files },
+    name,
+    version,
+    description,
+    license,
+    type,
+    engines,
+    files,
     exports: {
       ...Object.fromEntries(
         Object.entries(repository.exports).map(([entry, path]) => [entry, isProgram(path) ? programs(path) : path]),
@@ -82,8 +88,16 @@ function compileSdk(entries: readonly string[]): void {
     config: { compilerOptions: object };
   };
   const changes = {
-    ...{ noEmit: false, rootDir: ROOT, outDir: FOLDER, rewriteRelativeImportExtensions: true },
-    ...{ declaration: true, sourceMap: true, inlineSources: true, target: "es2022", lib: ["es2023"], types: ["node"] },
+    noEmit: false,
+    rootDir: ROOT,
+    outDir: FOLDER,
+    rewriteRelativeImportExtensions: true,
+    declaration: true,
+    sourceMap: true,
+    inlineSources: true,
+    target: "es2022",
+    lib: ["es2023"],
+    types: ["node"],
   };
   const { options } = ts.convertCompilerOptionsFromJson({ ...config.compilerOptions, ...changes }, ROOT);
   const program = ts.createProgram({ rootNames: entries.map((path) => join(ROOT, path)), options });

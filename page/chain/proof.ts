@@ -147,7 +147,10 @@ async function prove(
   links.push({ name: "ethereum", state: isWhole() ? ofMembers : "unchecked" });
   return {
     ...hashes,
-    ...{ header, links, elapsedMs, isTooOld: TOO_OLD.has(fault) },
+    header,
+    links,
+    elapsedMs,
+    isTooOld: TOO_OLD.has(fault),
     blockHash: Header.hash(header),
     signedHeight: finalized.header.height,
     seats: seatsOf(committee, finalized.certificate.absent),

@@ -78,7 +78,13 @@ export function createVerifier(
   const openStream = (url: string): WebSocket => new WebSocket(url);
   const { pollMs } = defaultClientLimits;
   return {
-    ...{ node, rules, ask, transport, trust, clock, outageTimeoutMs: OUTAGE_TIMEOUT_MS },
+    node,
+    rules,
+    ask,
+    transport,
+    trust,
+    clock,
+    outageTimeoutMs: OUTAGE_TIMEOUT_MS,
     openWaiter: createBlockWaiters({ endpoints, openStream, clock, pollMs }),
     committee: async (id) => confirmed.get(id) ?? ask(Endpoints.committee(id)),
     verifiedCommittee: async (id) => {

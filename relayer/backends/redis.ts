@@ -65,8 +65,10 @@ export async function redisBackend(kind: BackendKind, target: string, logger: Lo
       new Queue(name, { connection: fast, prefix: PREFIX, defaultJobOptions: jobs, skipVersionCheck: true }),
     worker: (name, processor, settings) =>
       new Worker(name, processor, {
-        ...{ runRetryDelay: WORKER_RETRY_MS, ...settings },
-        ...{ connection: blocking, prefix: PREFIX },
+        runRetryDelay: WORKER_RETRY_MS,
+        ...settings,
+        connection: blocking,
+        prefix: PREFIX,
       }),
     redis: fast,
     ping,

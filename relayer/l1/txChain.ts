@@ -174,8 +174,12 @@ function minedOf(result: unknown, head: bigint): Mined | "absent" | undefined {
   if (result === null || (receipt !== undefined && receipt.blockNumber > head)) return "absent";
   return (
     receipt && {
-      ...{ hash: receipt.transactionHash, blockHash: receipt.blockHash, blockNumber: Number(receipt.blockNumber) },
-      ...{ succeeded: receipt.status === 1n, gasUsed: receipt.gasUsed, feePerGas: receipt.effectiveGasPrice ?? 0n },
+      hash: receipt.transactionHash,
+      blockHash: receipt.blockHash,
+      blockNumber: Number(receipt.blockNumber),
+      succeeded: receipt.status === 1n,
+      gasUsed: receipt.gasUsed,
+      feePerGas: receipt.effectiveGasPrice ?? 0n,
       ...(receipt.l1Fee !== undefined && { l1Fee: receipt.l1Fee }),
     }
   );

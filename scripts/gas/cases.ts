@@ -132,8 +132,11 @@ function evidenceAgainst(world: World, key: KeyPair) {
   });
   if (first === undefined || second === undefined) throw new Error("expected two votes");
   return {
-    ...{ first: first.statement, second: second.statement },
-    ...{ both: key.packed, onlyFirst: "0x", onlySecond: "0x" },
+    first: first.statement,
+    second: second.statement,
+    both: key.packed,
+    onlyFirst: "0x",
+    onlySecond: "0x",
     signature: signatureWords(first.signature.add(second.signature)),
   };
 }

@@ -184,14 +184,26 @@ export class RunningEpoch {
     const indexer = this.#createIndexer(payloads, fail);
     this.#indexer = indexer;
     this.#checks = new ProposalChecks({
-      ...{ clock, l1, config, holdsOwnShards: (block) => payloads.holdsOwnShards(block) },
+      clock,
+      l1,
+      config,
+      holdsOwnShards: (block) => payloads.holdsOwnShards(block),
       passed: (epoch, view, block) => {
         feed({ type: "checked", epoch, view, block });
       },
     });
     this.#inbox = new Inbox({
-      ...{ members, domain, bls, mesh, payloads, context, state: current, feed },
-      ...{ inlineBytesMax: inlineBytesMax(config, this.members), signed: ports.signed, late: ports.late },
+      members,
+      domain,
+      bls,
+      mesh,
+      payloads,
+      context,
+      state: current,
+      feed,
+      inlineBytesMax: inlineBytesMax(config, this.members),
+      signed: ports.signed,
+      late: ports.late,
       proposed: () => {
         forwarding.proposed();
         this.#builder.proposed();
@@ -199,14 +211,36 @@ export class RunningEpoch {
     });
     const isRunning = (): boolean => this.#isRunning;
     this.#votes = new Votes({
-      ...{ clock, logger, members, signer, voteLog, mesh, payloads, isRunning, feed, fail },
+      clock,
+      logger,
+      members,
+      signer,
+      voteLog,
+      mesh,
+      payloads,
+      isRunning,
+      feed,
+      fail,
     });
     this.#certificates = new Certificates({
-      ...{ clock, deltaMs: config.deltaMs, members, mesh, state: current },
+      clock,
+      deltaMs: config.deltaMs,
+      members,
+      mesh,
+      state: current,
       leaderOf: (view) => leaderOf(context, view),
     });
     this.#builder = new Builder({
-      ...{ clock, l1, config, members, mempool, leases, budget, payloads, state: current, feed },
+      clock,
+      l1,
+      config,
+      members,
+      mempool,
+      leases,
+      budget,
+      payloads,
+      state: current,
+      feed,
       knowsAllPayloads: () => this.#unknown === 0,
       indexOn: (parent, listed) => indexer.indexOn(parent, listed),
     });
@@ -217,7 +251,11 @@ export class RunningEpoch {
     const { clock, chain, config, mempool } = this.#ports;
     return new PayloadKeeper(
       {
-        ...{ clock, chain, failed, limits: config.limits, inlineBytesMax: inlineBytesMax(config, this.members) },
+        clock,
+        chain,
+        failed,
+        limits: config.limits,
+        inlineBytesMax: inlineBytesMax(config, this.members),
         hashOf: (envelope) => Mempool.hashOf(mempool, envelope),
         search: (block, take, signal) => {
           this.#searchPayload(block, take, signal);
@@ -239,7 +277,13 @@ export class RunningEpoch {
     const { clock, logger, chain, config, finalPayload } = this.#ports;
     return new Indexer(
       {
-        ...{ clock, logger, chain, config, finalPayload, failed, state: () => this.#state },
+        clock,
+        logger,
+        chain,
+        config,
+        finalPayload,
+        failed,
+        state: () => this.#state,
         opened: (block) => payloads.opened(block),
         changed: () => {
           this.wake();
@@ -290,7 +334,9 @@ export class RunningEpoch {
     const { seat, peers } = this.members;
     const currentView = (): bigint => this.#state.view;
     forwarding.enterEpoch({
-      ...{ seat, peers, upcoming: () => this.#upcomingLeaders() },
+      seat,
+      peers,
+      upcoming: () => this.#upcomingLeaders(),
       get view() {
         return currentView();
       },

@@ -171,7 +171,10 @@ export async function bringUp({
   await chain.mineEvery(L1_BLOCK_SECONDS);
   if (geth === undefined && savesL1) void keepState(node, layout.dataDir, signal);
   const relayer = createRelayer({
-    ...{ processes, layout, l1Url: node.url, nodeUrls: validators.map(({ apiUrl }) => apiUrl) },
+    processes,
+    layout,
+    l1Url: node.url,
+    nodeUrls: validators.map(({ apiUrl }) => apiUrl),
     account: saved === undefined ? await stakers.fundedWallet() : readRelayerAccount(layout),
     port: saved?.relayerUrl === undefined ? freeRelayerPort : portOf(saved.relayerUrl),
   });
@@ -196,20 +199,18 @@ export async function bringUp({
   await Promise.all(validators.map(start));
   if (isRelayed) relayer.start(remoteClients());
   return {
-    ...{
-      layout,
-      cluster,
-      book,
-      l1,
-      l1Url: node.url,
-      l1Process: node.process,
-      chain,
-      stakers,
-      validators,
-      relayer,
-      leases,
-      save,
-    },
+    layout,
+    cluster,
+    book,
+    l1,
+    l1Url: node.url,
+    l1Process: node.process,
+    chain,
+    stakers,
+    validators,
+    relayer,
+    leases,
+    save,
     isResumed: saved !== undefined,
     startValidator: start,
     prepareNext,
@@ -217,7 +218,8 @@ export async function bringUp({
       openClient(
         { l1, book, cluster },
         {
-          ...{ bls, endpoints: rotated(validators, first) },
+          bls,
+          endpoints: rotated(validators, first),
           leases: leases.map(({ id, namespace, seed }) => leaseWithKey(id, namespace, seed)),
           ...options,
         },

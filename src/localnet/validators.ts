@@ -69,7 +69,11 @@ export async function prepareValidator(
   const password = toHex(systemRandom.bytes(PASSWORD_BYTES));
   writeSecret(keyPasswordFile, password);
   const keys = await createValidatorKeys({
-    ...{ fileSystem: nodeFileSystem, directory: keyDir, password, genesis: book.genesisHash, random: systemRandom },
+    fileSystem: nodeFileSystem,
+    directory: keyDir,
+    password,
+    genesis: book.genesisHash,
+    random: systemRandom,
     bls: setup.bls,
     // A development network should start in seconds, and scrypt would take 256 MiB and a second per key.
     derivation: "pbkdf2",
@@ -109,7 +113,10 @@ export function openValidator(layout: Layout, name: string, apiUrl: string, l1: 
   const dataDir = layout.nodeDir(name);
   const registrationFile = join(dataDir, REGISTRATION_FILE);
   return {
-    ...{ name, apiUrl, configFile: join(dataDir, CONFIG_FILE), process: undefined },
+    name,
+    apiUrl,
+    configFile: join(dataDir, CONFIG_FILE),
+    process: undefined,
     operator: new Wallet(readFileSync(join(dataDir, OPERATOR_FILE), "utf8").trim(), l1),
     registration: parseRegistrationFile(readFileSync(registrationFile, "utf8"), registrationFile),
   };

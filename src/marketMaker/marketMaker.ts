@@ -376,10 +376,15 @@ export class MarketMaker {
       ]);
     });
     const entry: Entry = {
-      ...{ record, legs: [undefined, undefined], isLastLook: false },
+      record,
+      legs: [undefined, undefined],
+      isLastLook: false,
       chains: [expectPresent(from, "a chain"), expectPresent(to, "a chain")],
-      ...{ confirmed: undefined, overAtMs: undefined },
-      ...{ proofs: new Map(), busy: new Set(), failures: new Map() },
+      confirmed: undefined,
+      overAtMs: undefined,
+      proofs: new Map(),
+      busy: new Set(),
+      failures: new Map(),
     };
     this.#entries.set(id, entry);
     this.#read(lastHandoverBefore(swap.until, epochLength));
@@ -500,7 +505,10 @@ export class MarketMaker {
       failures.set(name, { count: count + 1, retryAtMs: clock.monotonicMs() + pauseMs });
       observer.failed(name.replace(/ .*/, ""));
       logger.warn("a swap step failed; retrying", {
-        ...{ swap: record.id, step: name, attempt: count + 1, reason: describeRefusal(error) },
+        swap: record.id,
+        step: name,
+        attempt: count + 1,
+        reason: describeRefusal(error),
       });
     } finally {
       busy.delete(name);

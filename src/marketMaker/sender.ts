@@ -153,7 +153,12 @@ export class Sender {
   #hold(nonce: number, key: string): void {
     const sentAt = this.#sight.blockNumber;
     this.#slots.set(nonce, {
-      ...{ key, sentAt, call: undefined, fees: undefined, raw: undefined, fault: undefined },
+      key,
+      sentAt,
+      call: undefined,
+      fees: undefined,
+      raw: undefined,
+      fault: undefined,
       isWanted: () => true,
     });
   }

@@ -80,7 +80,11 @@ function refuse(reply: FastifyReply, { code, message, values, retryAfterMs }: Re
     .code(status)
     .type(PROBLEM_MEDIA_TYPE)
     .send({
-      ...{ type: `urn:crema:market-maker:${code}`, title: "The market maker does not offer this swap", status, code },
-      ...{ detail: message, values: { ...values, ...(retryAfterMs !== undefined && { retryAfterMs }) } },
+      type: `urn:crema:market-maker:${code}`,
+      title: "The market maker does not offer this swap",
+      status,
+      code,
+      detail: message,
+      values: { ...values, ...(retryAfterMs !== undefined && { retryAfterMs }) },
     });
 }

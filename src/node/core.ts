@@ -170,7 +170,10 @@ export class Core {
     this.#budget = new BlockBudget(clock, limits.payloadBytesMax);
     this.#peers = new CommitteePeers(transport);
     this.#mesh = new Mesh({
-      ...{ transport, thread, limits, logger },
+      transport,
+      thread,
+      limits,
+      logger,
       onFailure: (error) => {
         this.#fail(error);
       },
@@ -281,7 +284,13 @@ export class Core {
     };
     const payloads = new Payloads({ chain, fetcher, config, logger, retentionHeights, committee });
     const late = new LateEvidence({
-      ...{ chain, l1, bls, domain, mesh, committee, save },
+      chain,
+      l1,
+      bls,
+      domain,
+      mesh,
+      committee,
+      save,
       held: (epoch, view) => (this.#epoch?.members.epoch === epoch ? this.#epoch.view(view).certificates : []),
       forked: (fork) => {
         this.#onFork(fork);
@@ -289,7 +298,15 @@ export class Core {
       after: (ms) => timeLimit(clock, ms, this.#stopped.signal).signal,
     });
     const resumption = new ResumeCollector({
-      ...{ clock, logger, config, domain, l1, bls, chain, mesh, save },
+      clock,
+      logger,
+      config,
+      domain,
+      l1,
+      bls,
+      chain,
+      mesh,
+      save,
       signers: () => this.#signers,
       epoch: () => beginningOf(chain).epoch,
       changed: () => {
@@ -300,7 +317,15 @@ export class Core {
       },
     });
     const sync: SyncPorts = {
-      ...{ clock, config, domain, bls, l1, chain, fetcher, payloads, committee },
+      clock,
+      config,
+      domain,
+      bls,
+      l1,
+      chain,
+      fetcher,
+      payloads,
+      committee,
       signed: (vote, keys) => this.#checkOwnSignature(vote, keys),
       announce: (final) => {
         this.#announce(final);
@@ -423,9 +448,23 @@ export class Core {
     this.#bandwidth.shareAmong(members.committee.members.length);
     const ending = await runEpoch(
       {
-        ...{ clock, logger, config, domain, tuning, bls, l1, chain, voteLog, observer },
-        ...{ mempool: this.#mempool, leases: this.#leases, bandwidth: this.#bandwidth, budget: this.#budget },
-        ...{ mesh: this.#mesh, fetcher: this.#fetcher, forwarding: this.#forwarding },
+        clock,
+        logger,
+        config,
+        domain,
+        tuning,
+        bls,
+        l1,
+        chain,
+        voteLog,
+        observer,
+        mempool: this.#mempool,
+        leases: this.#leases,
+        bandwidth: this.#bandwidth,
+        budget: this.#budget,
+        mesh: this.#mesh,
+        fetcher: this.#fetcher,
+        forwarding: this.#forwarding,
         signer: expectPresent(seatedSigner(this.#signers, members.committee.members), "the signer of a member"),
         store: (final, stop) => store(sync, final, final.headers.at(-1)?.height ?? chain.height, stop),
         remember: (headers) => this.#rememberLate(headers),

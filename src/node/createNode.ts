@@ -140,7 +140,13 @@ export function createNode(config: NodeConfig, role: Role, ports: NodePorts): No
   const begin = (): Promise<Started> => {
     restarting = new AbortController();
     const started = startParts({
-      ...{ config, role, cluster, book, parts, registry: new Registry(), restart },
+      config,
+      role,
+      cluster,
+      book,
+      parts,
+      registry: new Registry(),
+      restart,
       ports: { ...ports, onFatal },
       restarting: restarting.signal,
       onWorking: () => working.resolve(undefined),
@@ -336,14 +342,21 @@ async function openOwn(context: Context, bls: Bls, follower: L1Follower): Promis
   const keys: VotingKeys = { ...opened, signers: () => opened.signers().map(measure) };
   const { keyDir } = config;
   watchRegistration({
-    ...{ follower, book, logger, transportKey: transport.publicKey, signers: opened.signers },
+    follower,
+    book,
+    logger,
+    transportKey: transport.publicKey,
+    signers: opened.signers,
     nextTransportKey: async () => (await openNextTransportKey(config))?.publicKey,
     replaced: () => {
       restart(() => (keyDir === null ? undefined : replaceTransportKey(nodeFileSystem, keyDir)));
     },
   });
   return {
-    ...{ keys, transportSeed: transport.seed, transportKey: transport.publicKey, signedMs: () => signedMs },
+    keys,
+    transportSeed: transport.seed,
+    transportKey: transport.publicKey,
+    signedMs: () => signedMs,
     signerFault: () => opened.signerFault?.(),
     watch: (answer) => {
       isReady = answer;

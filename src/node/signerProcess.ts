@@ -32,7 +32,12 @@ export const SIGNER_PROCESS_FIELDS = {
     description: "Unix socket path or host:port to listen on for the validator's nodes",
     parse: text(),
   },
-  ...{ signerSecretFile, keyDir, keyPasswordFile, clusterFile, addressBook, logLevel },
+  signerSecretFile,
+  keyDir,
+  keyPasswordFile,
+  clusterFile,
+  addressBook,
+  logLevel,
 } as const satisfies Table;
 
 export type SignerConfig = Values<typeof SIGNER_PROCESS_FIELDS>;
@@ -59,7 +64,9 @@ export async function runSigner(config: SignerConfig, logger: Logger, signal: Ab
     fail = reject;
   });
   const service = new SignerService({
-    ...{ ...ports, keys, genesis },
+    ...ports,
+    keys,
+    genesis,
     isAllowed: (resume) => Promise.resolve(isAllowed(config.keyDir ?? "", resume, logger)),
     onFatal: (error) => {
       fail(toError(error));

@@ -31,7 +31,10 @@ function fromPino(target: PinoLogger): Logger {
       target[level](jsonSafe(fields), message);
     };
   return {
-    ...{ debug: writeTo("debug"), info: writeTo("info"), warn: writeTo("warn"), error: writeTo("error") },
+    debug: writeTo("debug"),
+    info: writeTo("info"),
+    warn: writeTo("warn"),
+    error: writeTo("error"),
     child: (fields) => fromPino(target.child(jsonSafe(fields))),
   };
 }

@@ -67,8 +67,12 @@ export class SignerService {
   accept(link: Link): LinkEvents {
     const nowMs = this.#ports.clock.monotonicMs();
     const connected: Connected = {
-      ...{ link, node: undefined, requests: 0 },
-      ...{ heardMs: nowMs, isReady: false, readyMs: nowMs },
+      link,
+      node: undefined,
+      requests: 0,
+      heardMs: nowMs,
+      isReady: false,
+      readyMs: nowMs,
     };
     if (this.#nodes.length >= NODES_MAX) {
       link.close();

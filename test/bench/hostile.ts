@@ -140,10 +140,17 @@ async function targetOf(network: LocalNetwork): Promise<Target> {
     return { id: peerIdFromKey(transportKey), address, role: "validator" } as const;
   });
   return {
-    ...{ nodes, gateway: last.apiUrl, log: logOf(last), source: validators[0]?.apiUrl ?? "" },
-    ...{ genesis: book.genesisHash, limits: cluster.limits, committee, seat: seatOf(last) },
+    nodes,
+    gateway: last.apiUrl,
+    log: logOf(last),
+    source: validators[0]?.apiUrl ?? "",
+    genesis: book.genesisHash,
+    limits: cluster.limits,
+    committee,
+    seat: seatOf(last),
     domain: { chainId: BigInt(book.chainId), stakeTable: book.stakeTable, salt: book.genesisHash },
-    ...{ transportSeed: transport.seed, blsSecretKey: voting.secretKey },
+    transportSeed: transport.seed,
+    blsSecretKey: voting.secretKey,
   };
 }
 

@@ -63,14 +63,12 @@ type Prepared = Pick<LocalNetwork, "layout" | "cluster" | "book" | "l1" | "valid
 /** Generates the chain once, and copies it to every validator. */
 async function fill({ layout, cluster, book, l1, validators }: Prepared): Promise<void> {
   const follower = new L1Follower({
-    ...{
-      client: l1,
-      book,
-      decodeNetwork: networkDecoder(book),
-      pollMs: POLL_MS,
-      clock: systemClock,
-      logger: silentLogger,
-    },
+    client: l1,
+    book,
+    decodeNetwork: networkDecoder(book),
+    pollMs: POLL_MS,
+    clock: systemClock,
+    logger: silentLogger,
   });
   while (follower.committee(CommitteeId(1n)) === undefined) await follower.refresh();
   const bls = await createNativeBls();
@@ -83,7 +81,10 @@ async function fill({ layout, cluster, book, l1, validators }: Prepared): Promis
   const [first, ...others] = validators.map(({ name }) => join(layout.nodeDir(name), "chain"));
   const path = expectPresent(first, "a validator");
   await writeLongChain(path, {
-    ...{ blocks, payloadBytes, config: cluster, secretKeys },
+    blocks,
+    payloadBytes,
+    config: cluster,
+    secretKeys,
     domain: { chainId: BigInt(cluster.l1ChainId), stakeTable: book.stakeTable, salt: Genesis.hash(cluster) },
     committee: expectPresent(follower.committee(CommitteeId(1n)), "committee 1"),
     anchor: expectPresent(follower.finalized(), "a finalized L1 block"),
@@ -147,9 +148,18 @@ async function measure(network: LocalNetwork) {
       const seconds = elapsed();
       const differing = await differences(other, fifth.apiUrl, Number(mine));
       return {
-        ...{ blocks, payloadBytes, liars, height: Number(mine), readySeconds, chainSeconds, seconds },
+        blocks,
+        payloadBytes,
+        liars,
+        height: Number(mine),
+        readySeconds,
+        chainSeconds,
+        seconds,
         blocksPerSecond: Math.round(blocks / (chainSeconds ?? seconds)),
-        ...{ cpuSeconds, rssBytesMax, differing, inSync: differing === 0 },
+        cpuSeconds,
+        rssBytesMax,
+        differing,
+        inSync: differing === 0,
       };
     }
     if (systemClock.monotonicMs() - startedMs > TIMEOUT_MS) {
@@ -165,12 +175,18 @@ for (const name of ["SIGINT", "SIGTERM"] as const) process.on(name, () => contro
 try {
   const network = await bringUp({
     options: {
-      ...{ blocks: undefined, json: true, chaos: false, validators: VALIDATORS, timeoutSeconds: 3_600 },
+      blocks: undefined,
+      json: true,
+      chaos: false,
+      validators: VALIDATORS,
+      timeoutSeconds: 3_600,
       dataDir,
     },
     layout: createLayout(dataDir),
     epochLength: EPOCH_BLOCKS,
-    ...{ processes, progress: createProgress(true), signal: control.signal },
+    processes,
+    progress: createProgress(true),
+    signal: control.signal,
     isRelayed: false,
     clusterChanges: { genesisTimeMs: systemClock.wallMs() - chainAgeMs(blocks) },
     onPrepared: fill,

@@ -87,7 +87,10 @@ void follower.run();
 while (follower.status().height < BigInt(values.blocks)) await new Promise((resolve) => setTimeout(resolve, 10));
 
 const api = await createApi({
-  ...{ queries: createQueries(ports, follower), config, clock: systemClock, logger: silentLogger },
+  queries: createQueries(ports, follower),
+  config,
+  clock: systemClock,
+  logger: silentLogger,
 });
 const url = await api.listen({ host: "127.0.0.1", port: 0 });
 let answerBytes = 0;
@@ -125,7 +128,10 @@ for (const pass of ["first", "second"]) {
   const seconds = (performance.now() - startedMs) / 1_000;
   const { user, system } = process.cpuUsage(cpu);
   passes.push({
-    ...{ pass, transactions, answers, megabytes: Math.round(answerBytes / 1e4) / 100 },
+    pass,
+    transactions,
+    answers,
+    megabytes: Math.round(answerBytes / 1e4) / 100,
     blocksPerSecond: Math.round(values.blocks / seconds),
     blocksPerCpuSecond: Math.round((values.blocks * 1e6) / (user + system)),
   });

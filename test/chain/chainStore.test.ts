@@ -338,8 +338,10 @@ describe("ChainStore", () => {
       await chain.saveFork({ mine: finalization(tip), theirs });
       expect(await (await open(on)).fork()).toEqual({ mine: finalization(tip), theirs });
       const taken = {
-        ...{ epoch: Epoch(6n), block: Header.hash(tip), committee: CommitteeId(2n) },
-        ...{ height: tip.height },
+        epoch: Epoch(6n),
+        block: Header.hash(tip),
+        committee: CommitteeId(2n),
+        height: tip.height,
       };
       await chain.takeResume(taken);
       for (const same of [chain, await open(on)]) {
@@ -361,8 +363,10 @@ describe("ChainStore", () => {
       const tip = headers[3] ?? genesis;
       expect(beginningOf(chain)).toEqual({ epoch: tip.epoch, committee: tip.committee });
       const taken = {
-        ...{ epoch: Epoch(6n), block: Header.hash(tip), committee: CommitteeId(2n) },
-        ...{ height: tip.height },
+        epoch: Epoch(6n),
+        block: Header.hash(tip),
+        committee: CommitteeId(2n),
+        height: tip.height,
       };
       await chain.takeResume(taken);
       expect(beginningOf(chain)).toEqual({ epoch: 6n, committee: 2n });

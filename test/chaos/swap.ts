@@ -56,7 +56,9 @@ interface Victim {
 
 function serviceVictim(kind: string, service: Service): Victim {
   return {
-    ...{ kind, resource: service.name, kill: () => service.kill() },
+    kind,
+    resource: service.name,
+    kill: () => service.kill(),
     // A service may take long to become ready if its dependencies are down.
     start: () => service.start().catch((error: unknown) => requireRunning(service.process(), error)),
   };
@@ -65,7 +67,9 @@ function serviceVictim(kind: string, service: Service): Victim {
 function processVictim(kind: string, process: () => Managed | undefined): Victim {
   const present = (): Managed => expectPresent(process(), kind);
   return {
-    ...{ kind, resource: present().spec.name, kill: () => present().kill() },
+    kind,
+    resource: present().spec.name,
+    kill: () => present().kill(),
     start: () => {
       present().restart();
       return Promise.resolve();
@@ -209,14 +213,19 @@ await withProcesses(VALIDATORS, 60 * minutes + (2 * SETTLE_MS) / 1_000, async (c
   let isTrading = true;
   const takers = market.takers.slice(0, TAKERS).map((account, index) =>
     createTaker(common.processes, market, {
-      ...{ name: `taker-${String(index + 1)}`, account, restMs: REST_MS },
+      name: `taker-${String(index + 1)}`,
+      account,
+      restMs: REST_MS,
       isTrading: () => isTrading,
     }),
   );
   for (const taker of takers) await taker.start();
   const kills: Record<string, number> = {};
   const chaos: Chaos = {
-    ...{ victims: victimsOf(market, takers), random: seededRandom(seed), busy: new Set(), kills },
+    victims: victimsOf(market, takers),
+    random: seededRandom(seed),
+    busy: new Set(),
+    kills,
   };
   const { freeze, halt, seconds } = await attack(market, chaos, common.signal);
   // This waits until the kills are over, because on a slow machine they let few swaps through.

@@ -15,7 +15,10 @@ const first = changed(undefined, { ...nothing, checkers: { frankfurt: key("1"), 
 describe("crema op-sidecar settings", () => {
   it("defaults to op-node's forks and latest block, and two signatures", () => {
     expect(first).toEqual({
-      ...{ serial: 1, signatures: 2, forks: { granite: 0 }, continueFrom: { number: 7, hash } },
+      serial: 1,
+      signatures: 2,
+      forks: { granite: 0 },
+      continueFrom: { number: 7, hash },
       checkers: [
         { name: "frankfurt", key: key("1") },
         { name: "paris", key: key("2") },
@@ -27,7 +30,9 @@ describe("crema op-sidecar settings", () => {
   it("changes only the requested settings, and never carries over continueFrom", () => {
     const next = changed(first, { removed: ["paris"], signatures: 1, checkers: { oslo: key("3") } }, undefined);
     expect(next).toEqual({
-      ...{ serial: 2, signatures: 1, forks: { granite: 0 } },
+      serial: 2,
+      signatures: 1,
+      forks: { granite: 0 },
       checkers: [
         { name: "frankfurt", key: key("1") },
         { name: "oslo", key: key("3") },

@@ -24,7 +24,12 @@ describe("finding the OP Stack binaries", () => {
 
 describe("files of a local OP Stack chain", () => {
   const spec: ChainSpec = {
-    ...{ chainId: 901_001, l1ChainId: 31_338, blockSeconds: 1, batcher: "0x01", funded: ["0x02"], fjord: 1_700 },
+    chainId: 901_001,
+    l1ChainId: 31_338,
+    blockSeconds: 1,
+    batcher: "0x01",
+    funded: ["0x02"],
+    fjord: 1_700,
     l1Origin: { number: 7, hash: "0x07", timestamp: 1_600 },
   };
 

@@ -105,10 +105,25 @@ async function begin(): Promise<State> {
   const { world, leases, outages, first, block } = await helpers.loadFixture(deploy);
   const freshAt = block.header.timestamp / 1000n;
   return {
-    ...{ world: { ...world, places: new Map(world.places) }, leases, outages },
-    ...{ committees: [first], installed: new Set([1n]), slashes: new Map(), replaced: new Map(), leased: new Map() },
-    ...{ chain: [{ ...block, by: first }], dropped: [], office: first, shift: 1n, isWaiting: false },
-    ...{ posted: block, l1Office: first, freshAt, isFrozen: false, trustedFrom: 1n, pending: undefined },
+    world: { ...world, places: new Map(world.places) },
+    leases,
+    outages,
+    committees: [first],
+    installed: new Set([1n]),
+    slashes: new Map(),
+    replaced: new Map(),
+    leased: new Map(),
+    chain: [{ ...block, by: first }],
+    dropped: [],
+    office: first,
+    shift: 1n,
+    isWaiting: false,
+    posted: block,
+    l1Office: first,
+    freshAt,
+    isFrozen: false,
+    trustedFrom: 1n,
+    pending: undefined,
   };
 }
 
@@ -150,7 +165,11 @@ async function makeBlock(state: State, parent: Branch, height: bigint, fields: P
   const next = height % EPOCH === 0n ? BigInt(state.committees.length) : 0n;
   const epoch = (height - 1n) / EPOCH + state.shift;
   const made = await blockOn(state.world, parent, {
-    ...{ height, epoch, committee: state.office.id, nextCommittee: next, viewNumber: height },
+    height,
+    epoch,
+    committee: state.office.id,
+    nextCommittee: next,
+    viewNumber: height,
     ...fields,
   });
   return { ...made, by: state.office };
@@ -464,7 +483,9 @@ describe("network and contracts", () => {
   it("the light client follows, an honest chain is never frozen, leases are paid in full, and the network recovers", async () => {
     const number = fc.noBias(fc.nat({ max: 2 ** 31 - 1 }));
     const steps = fc.array(fc.tuple(fc.constantFrom(...ACTIONS), number, number), {
-      ...{ minLength: STEPS, maxLength: STEPS, size: "max" },
+      minLength: STEPS,
+      maxLength: STEPS,
+      size: "max",
     });
     const walk = async (list: readonly Step[]): Promise<void> => {
       const state = await begin();

@@ -33,7 +33,11 @@ function blockOn(parent: Header.Header, text: string, more: readonly Transaction
   const payload = Payload.fromTransactions([said, ...more]);
   const height = Height(parent.height + 1n);
   const header = {
-    ...{ ...parent, height, epoch, parent: Header.hash(parent), committee: committee.id },
+    ...parent,
+    height,
+    epoch,
+    parent: Header.hash(parent),
+    committee: committee.id,
     namespaces: NamespaceTable.root(Payload.table(Payload.contents(payload))),
     nextCommittee: height % BigInt(EPOCH_LENGTH) === 0n ? CommitteeId(2n) : NO_COMMITTEE,
   };
@@ -68,7 +72,11 @@ async function setUp(final: number) {
   let changes = 0;
   const indexer = new Indexer(
     {
-      ...{ clock, chain, config, state: () => state, opened: () => undefined },
+      clock,
+      chain,
+      config,
+      state: () => state,
+      opened: () => undefined,
       logger: { ...silentLogger, warn: (message) => warnings.push(message) },
       finalPayload: (block) => {
         asked.push(block);

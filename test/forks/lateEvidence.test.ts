@@ -51,7 +51,11 @@ beforeEach(async () => {
 
 function lateEvidence(changes: Partial<LateEvidencePorts> = {}): LateEvidence {
   return new LateEvidence({
-    ...{ chain, domain, bls: fakeBls, mesh: made.mesh, l1: fixedL1(members) },
+    chain,
+    domain,
+    bls: fakeBls,
+    mesh: made.mesh,
+    l1: fixedL1(members),
     committee: () => Promise.resolve(committee),
     held: () => [],
     save: ({ first, second }, offence) => saved.push({ offence, signers: [first.signers, second.signers] }),

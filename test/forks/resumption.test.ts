@@ -63,7 +63,13 @@ async function world(l1: Partial<L1View> = {}, changes: Partial<ResumptionPorts>
   const secret = expectPresent(secrets[3], "a member");
   const signer = plainSigner(fakeBls, secret, domain, (message) => observed.push(message));
   const resumption = new ResumeCollector({
-    ...{ clock, config, domain, logger: silentLogger, bls: fakeBls, mesh: made.mesh, l1: { ...haltedL1, ...l1 } },
+    clock,
+    config,
+    domain,
+    logger: silentLogger,
+    bls: fakeBls,
+    mesh: made.mesh,
+    l1: { ...haltedL1, ...l1 },
     signers: () => [signer],
     chain: await ChainStore.open(createMemoryStore(), await memoryPayloads(), Genesis.header(config)),
     epoch: () => epoch,

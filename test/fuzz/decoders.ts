@@ -66,7 +66,12 @@ const GATEWAY_REQUESTS: readonly GatewayRequest.ChannelRequest[] = [
 const OP_STACK_ENTRIES: readonly OpStackEntry.Entry[] = [
   { kind: "settings", signature: new Uint8Array(64).fill(5), counter: 7, settings: new Uint8Array(30).fill(6) },
   {
-    ...{ kind: "block", number: 9n, parent: block, hash: block, settings: block, body: new Uint8Array(40).fill(8) },
+    kind: "block",
+    number: 9n,
+    parent: block,
+    hash: block,
+    settings: block,
+    body: new Uint8Array(40).fill(8),
     signatures: [1, 0].map((checker) => ({ checker, signature: new Uint8Array(64).fill(checker) })),
   },
 ];
@@ -88,8 +93,11 @@ function strict<T>(name: string, values: readonly T[], { encode, decode }: Codec
 }
 
 export const member = {
-  ...{ validator: ValidatorId(1n), key: new Uint8Array(96).fill(3), weight: 65_535n },
-  ...{ transportKey: new Uint8Array(32).fill(4), address: "/ip4/127.0.0.1/tcp/7000" },
+  validator: ValidatorId(1n),
+  key: new Uint8Array(96).fill(3),
+  weight: 65_535n,
+  transportKey: new Uint8Array(32).fill(4),
+  address: "/ip4/127.0.0.1/tcp/7000",
 };
 export const committee = {
   id: CommitteeId(1n),
@@ -99,7 +107,9 @@ export const committee = {
   createdAt: 6n,
 };
 const statement = (about: Vote.Vote) => ({
-  ...{ message: about, signers: { kind: "key" as const, validator: ValidatorId(2n) }, signature },
+  message: about,
+  signers: { kind: "key" as const, validator: ValidatorId(2n) },
+  signature,
 });
 
 export const DECODERS: readonly Decoder[] = [

@@ -25,15 +25,13 @@ beforeEach(() => {
   const host: GatewayHost = {
     submit: () => new Promise((resolve) => answers.push(resolve)),
     metrics: () => Promise.reject(new Error("disk")),
-    ...{
-      settings: never,
-      listening: never,
-      notListening: never,
-      failed: never,
-      poll: never,
-      committee: never,
-      restorePayload: never,
-    },
+    settings: never,
+    listening: never,
+    notListening: never,
+    failed: never,
+    poll: never,
+    committee: never,
+    restorePayload: never,
   };
   serveGateway(there, transactionBytesMax, host);
   ended = new Promise((resolve) => {

@@ -136,14 +136,19 @@ export async function gatewayOf(memory: MemoryNode): Promise<GatewayOfNode> {
   serveGateway(there, config.limits.transactionBytesMax, node);
   const archive = Archive.open(":memory:");
   const ports = {
-    ...{ clock: systemClock, archive, payloads: node.payloads, limits: config.limits },
+    clock: systemClock,
+    archive,
+    payloads: node.payloads,
+    limits: config.limits,
     node: new NodeChannel(here),
   };
   const follower = await Follower.create(ports);
   const running = follower.run();
   await node.tell();
   return {
-    ...{ node, archive, queries: createQueries(ports, follower) },
+    node,
+    archive,
+    queries: createQueries(ports, follower),
     close: async () => {
       follower.stop();
       here.destroy();

@@ -56,7 +56,11 @@ async function separateSigner(
     JSON.stringify({ ...own, listenPort, apiPort, dataDir: layout.nodeDir(second.name) }),
   );
   processes.start({
-    ...{ name: "signer", command: process.execPath, env: {}, cwd: ROOT, logFile: join(layout.logs, "signer.log") },
+    name: "signer",
+    command: process.execPath,
+    env: {},
+    cwd: ROOT,
+    logFile: join(layout.logs, "signer.log"),
     args: [join(ROOT, "src", "cli", "main.ts"), "signer", "run", "--config", signerFile],
   });
   return { ...second, apiUrl: `http://127.0.0.1:${String(apiPort)}` };
@@ -74,12 +78,19 @@ async function replaceKey(
   };
   const password = readFileSync(join(directoryOf(layout, validator), "password"), "utf8").trim();
   await add({
-    ...{ fileSystem: nodeFileSystem, directory: keyDir, password, genesis: book.genesisHash, bls },
-    ...{ random: systemRandom, derivation: "pbkdf2" },
+    fileSystem: nodeFileSystem,
+    directory: keyDir,
+    password,
+    genesis: book.genesisHash,
+    bls,
+    random: systemRandom,
+    derivation: "pbkdf2",
   });
   return signRegistration(bls, {
     keys: await openValidatorKeys(nodeFileSystem, keyDir, password, bls),
-    ...{ operator: validator.registration.operator, l1ChainId: L1_CHAIN_ID, stakeTable: book.stakeTable },
+    operator: validator.registration.operator,
+    l1ChainId: L1_CHAIN_ID,
+    stakeTable: book.stakeTable,
     address: `/ip4/127.0.0.1/tcp/${String(listenPort)}`,
   });
 }
@@ -99,7 +110,8 @@ describe("keys of running validators", () => {
   beforeAll(async () => {
     const processes = createProcesses();
     network = await startTestNetwork({
-      ...{ processes, isRelayed: false },
+      processes,
+      isRelayed: false,
       onPrepared: async ({ layout, validators }) => {
         second = await separateSigner(processes, layout, expectPresent(validators[3], "four validators"));
       },

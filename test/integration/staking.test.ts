@@ -68,8 +68,13 @@ async function makeKeys(): Promise<string> {
   directories += 1;
   const directory = join(l1.layout.dataDir, `keys-${String(directories)}`);
   await createValidatorKeys({
-    ...{ fileSystem: nodeFileSystem, directory, bls: await createNativeBls(), genesis: l1.book.genesisHash },
-    ...{ random: systemRandom, password: "test", derivation: "pbkdf2" },
+    fileSystem: nodeFileSystem,
+    directory,
+    bls: await createNativeBls(),
+    genesis: l1.book.genesisHash,
+    random: systemRandom,
+    password: "test",
+    derivation: "pbkdf2",
   });
   return directory;
 }

@@ -33,7 +33,10 @@ export async function startTestNetwork({
   try {
     const network = await bringUp({
       options: { blocks: undefined, json: true, chaos: false, validators: 4, dataDir, timeoutSeconds: 280 },
-      ...{ layout: createLayout(dataDir), epochLength: SHORT_EPOCH_BLOCKS, processes, signal: control.signal },
+      layout: createLayout(dataDir),
+      epochLength: SHORT_EPOCH_BLOCKS,
+      processes,
+      signal: control.signal,
       progress: { step: () => undefined, event: () => undefined, note: () => undefined },
       ...changes,
     });

@@ -57,14 +57,27 @@ async function prepare(): Promise<Settings> {
   const keyPasswordFile = join(dataDir, "password");
   writeFileSync(keyPasswordFile, PASSWORD, { mode: 0o600 });
   await createValidatorKeys({
-    ...{ fileSystem: nodeFileSystem, directory: keyDir, genesis: l1.book.genesisHash, random: systemRandom },
-    ...{ bls: await createNativeBls(), password: PASSWORD, derivation: "pbkdf2" },
+    fileSystem: nodeFileSystem,
+    directory: keyDir,
+    genesis: l1.book.genesisHash,
+    random: systemRandom,
+    bls: await createNativeBls(),
+    password: PASSWORD,
+    derivation: "pbkdf2",
   });
   const [listenPort, apiPort] = await freePorts(2);
   return {
-    ...{ dataDir, keyDir, keyPasswordFile, listenPort, apiPort },
-    ...{ clusterFile: l1.layout.clusterFile, addressBook: l1.layout.addressBook, l1Urls: l1.url },
-    ...{ l1PollMs: 200, l1TimeoutMs: 30_000, listenHost: "127.0.0.1" },
+    dataDir,
+    keyDir,
+    keyPasswordFile,
+    listenPort,
+    apiPort,
+    clusterFile: l1.layout.clusterFile,
+    addressBook: l1.layout.addressBook,
+    l1Urls: l1.url,
+    l1PollMs: 200,
+    l1TimeoutMs: 30_000,
+    listenHost: "127.0.0.1",
   };
 }
 
@@ -265,8 +278,13 @@ describe("the other commands", () => {
     mkdirSync(dataDir);
     const [listenPort, apiPort] = await freePorts(2);
     const flags = {
-      ...{ "data-dir": dataDir, "cluster-file": l1.layout.clusterFile, "address-book": l1.layout.addressBook },
-      ...{ "l1-urls": l1.url, "listen-port": listenPort, "api-port": apiPort, "listen-host": "127.0.0.1" },
+      "data-dir": dataDir,
+      "cluster-file": l1.layout.clusterFile,
+      "address-book": l1.layout.addressBook,
+      "l1-urls": l1.url,
+      "listen-port": listenPort,
+      "api-port": apiPort,
+      "listen-host": "127.0.0.1",
     };
     const args = Object.entries(flags).flatMap(([name, value]) => [`--${name}`, String(value)]);
     const lost = run(["observer", "run", ...args]);

@@ -48,8 +48,12 @@ async function checkAt(height: number, syncing: object | false = false): Promise
   const address = server.address();
   const port = address === null || typeof address === "string" ? 0 : address.port;
   const client = createL1Client({
-    ...{ urls: [`http://127.0.0.1:${String(port)}`], chainId: BigInt(config.l1ChainId), finality: { kind: "tag" } },
-    ...{ timeoutMs: 5_000, clock: systemClock, logger: silentLogger },
+    urls: [`http://127.0.0.1:${String(port)}`],
+    chainId: BigInt(config.l1ChainId),
+    finality: { kind: "tag" },
+    timeoutMs: 5_000,
+    clock: systemClock,
+    logger: silentLogger,
   });
   try {
     await checkContracts(client, book, config, silentLogger);

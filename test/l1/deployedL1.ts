@@ -52,13 +52,24 @@ export async function startDeployedL1(): Promise<DeployedL1> {
   const stakers = await createStakers(client.provider, book);
   const bls = await createNativeBls();
   return {
-    ...{ url, layout, cluster, book, client, stakers, processes },
+    url,
+    layout,
+    cluster,
+    book,
+    client,
+    stakers,
+    processes,
     chain: devChain(client.provider),
     validator: async (port) => {
       const directory = mkdtempSync(join(layout.dataDir, "keys-"));
       const keys = await createValidatorKeys({
-        ...{ fileSystem: nodeFileSystem, directory, genesis: book.genesisHash, bls, random: systemRandom },
-        ...{ password: "test", derivation: "pbkdf2" },
+        fileSystem: nodeFileSystem,
+        directory,
+        genesis: book.genesisHash,
+        bls,
+        random: systemRandom,
+        password: "test",
+        derivation: "pbkdf2",
       });
       const wallet = await stakers.fundedWallet();
       const operator = `0x${wallet.address.slice(2).toLowerCase()}` as const;

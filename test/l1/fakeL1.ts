@@ -14,8 +14,14 @@ const STATES_KEPT = 128n;
 const addressOf = (digit: string): `0x${string}` => `0x${digit.repeat(40)}`;
 export const book: AddressBook = {
   chainId: CHAIN_ID,
-  ...{ stakeTable: addressOf("1"), lightClient: addressOf("2"), leases: addressOf("3"), slasher: addressOf("4") },
-  ...{ confirmationVerifier: addressOf("5"), outages: addressOf("6"), token: addressOf("7"), swaps: addressOf("8") },
+  stakeTable: addressOf("1"),
+  lightClient: addressOf("2"),
+  leases: addressOf("3"),
+  slasher: addressOf("4"),
+  confirmationVerifier: addressOf("5"),
+  outages: addressOf("6"),
+  token: addressOf("7"),
+  swaps: addressOf("8"),
   deployedAtBlock: 1,
   genesisHash: toHash(`0x${"99".repeat(32)}`),
 };
@@ -254,8 +260,12 @@ export function connectTo(
   over: Partial<L1ClientOptions> = {},
 ): L1Client {
   return createL1Client({
-    ...{ urls: endpoints.map(({ url }) => url), chainId: BigInt(CHAIN_ID), finality: { kind: "tag" } },
-    ...{ timeoutMs: 30_000, clock: systemClock, ...over },
+    urls: endpoints.map(({ url }) => url),
+    chainId: BigInt(CHAIN_ID),
+    finality: { kind: "tag" },
+    timeoutMs: 30_000,
+    clock: systemClock,
+    ...over,
   });
 }
 

@@ -41,7 +41,9 @@ afterEach(() => {
 
 const stateOver = (endpoints: readonly FakeEndpoint[] = [endpoint], cacheFile?: string): FinalizedState =>
   new FinalizedState({
-    ...{ client: connectTo(endpoints), book, logger: silentLogger },
+    client: connectTo(endpoints),
+    book,
+    logger: silentLogger,
     ...(cacheFile !== undefined && { cacheFile }),
   });
 const rejection = (promise: Promise<unknown>): Promise<unknown> =>

@@ -11,13 +11,18 @@ const hex = (bytes: Uint8Array): string => `0x${Buffer.from(bytes).toString("hex
 const committeeOf = (...ids: number[]) => ({
   createdAt: 5n,
   members: ids.map((id) => ({
-    ...{ validator: ValidatorId(BigInt(id)), key: keyOf(id), weight: 1n },
-    ...{ transportKey: new Uint8Array(32), address: "" },
+    validator: ValidatorId(BigInt(id)),
+    key: keyOf(id),
+    weight: 1n,
+    transportKey: new Uint8Array(32),
+    address: "",
   })),
 });
 
 const fileWith = (commitment: bigint, ...ids: number[]): KeyFile => ({
-  ...{ commitment, account: "0x", sources: 0 },
+  commitment,
+  account: "0x",
+  sources: 0,
   keys: ids.map((id) => keyHash(keyOf(id))),
 });
 

@@ -8,9 +8,23 @@ const WAD = 10n ** 18n;
 
 function validator(id: number, change: Partial<Validator>): Validator {
   return {
-    ...{ id, name: "", website: "", namesakes: [], operator: "0x", shares: 0n, own: 0n, rise: undefined },
-    ...{ exitedAtMs: undefined, slashedAtMs: undefined, isSettled: false, penalty: 0n, penaltyWorstCase: 0n },
-    ...{ stake: 0n, hasSeat: true, commission: 0, ...change },
+    id,
+    name: "",
+    website: "",
+    namesakes: [],
+    operator: "0x",
+    shares: 0n,
+    own: 0n,
+    rise: undefined,
+    exitedAtMs: undefined,
+    slashedAtMs: undefined,
+    isSettled: false,
+    penalty: 0n,
+    penaltyWorstCase: 0n,
+    stake: 0n,
+    hasSeat: true,
+    commission: 0,
+    ...change,
   };
 }
 

@@ -69,7 +69,12 @@ export async function deployContracts(
   await networkHelpers.mine(L1_BLOCKS);
   const { chainId, verifyingContract } = world.domain;
   return {
-    ...{ ethers, world, lightClient, verifier, committees, addCommittee },
+    ethers,
+    world,
+    lightClient,
+    verifier,
+    committees,
+    addCommittee,
     domain: { chainId, stakeTable: toHex(fromHex(verifyingContract)), salt: Header.hash(genesis) },
     parameters: {
       epochLength: await lightClient.EPOCH_LENGTH(),

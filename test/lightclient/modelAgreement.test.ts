@@ -195,7 +195,9 @@ class Walk {
     const header = isAbove ? { ...(await this.header(given)), height: Height(size), history } : known;
     const { least } = Epochs.resumable(header.height, LENGTH, epochShift);
     const message = {
-      ...{ epoch: Epoch(least + BigInt(b % 3)), block: Header.hash(header), committee: by.committee.id },
+      epoch: Epoch(least + BigInt(b % 3)),
+      block: Header.hash(header),
+      committee: by.committee.id,
       ...change,
     };
     const digest = Resume.digest(message, this.twin.contracts.domain);

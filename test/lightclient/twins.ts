@@ -62,7 +62,9 @@ export class Twin {
   l1(nowSeconds: bigint, blockNumber: bigint): LightClient.L1 {
     const { committees } = this.contracts;
     return {
-      ...{ nowSeconds, blockNumber, newestCommittee: CommitteeId(BigInt(committees.length)) },
+      nowSeconds,
+      blockNumber,
+      newestCommittee: CommitteeId(BigInt(committees.length)),
       committee: (id) => committees.find(({ committee }) => committee.id === id)?.committee,
       slashedAt: ({ validator }) => this.slashed.get(validator),
     };
@@ -171,7 +173,10 @@ export class Twin {
       trustedFrom: await lightClient.trustedFrom(),
       isFrozen,
     }).toEqual({
-      ...{ height, epochShift, freshAt, trustedFrom },
+      height,
+      epochShift,
+      freshAt,
+      trustedFrom,
       installed: LightClient.installedCommittee(this.state),
       isFrozen: LightClient.installedCommittee(this.state) < trustedFrom,
     });

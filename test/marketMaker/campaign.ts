@@ -165,18 +165,19 @@ export async function runCampaign(seed: bigint, logger: Logger = silentLogger): 
       }
       const made = new MarketMaker(
         {
-          ...{
-            client: clientOf(own, step),
-            epochLength: EPOCH_LENGTH,
-            chains: opened,
-            account: MAKER,
-            random,
-            clock,
-            logger,
-          },
-          ...{ records: new SwapRecords(disk), prices: { priceOf: () => 10n ** 18n } },
+          client: clientOf(own, step),
+          epochLength: EPOCH_LENGTH,
+          chains: opened,
+          account: MAKER,
+          random,
+          clock,
+          logger,
+          records: new SwapRecords(disk),
+          prices: { priceOf: () => 10n ** 18n },
           observer: {
-            ...{ offered: () => undefined, refused: () => undefined, failed: () => undefined },
+            offered: () => undefined,
+            refused: () => undefined,
+            failed: () => undefined,
             ended: (result) => {
               if (result === "unequal") faults.push("the market maker saw only one leg paid");
             },

@@ -24,8 +24,16 @@ export const EPOCH_LENGTH = 40n;
 export const WEALTH = 10n ** 24n;
 export const AMOUNT = 10n ** 18n;
 export const PAIR = {
-  ...{ name: "pair", paysChain: "north", paysToken: TOKEN, getsChain: "south", getsToken: TOKEN, price: null },
-  ...{ spreadBasisPoints: 10, amountMin: 999n, amountMax: WEALTH, lockedMax: WEALTH },
+  name: "pair",
+  paysChain: "north",
+  paysToken: TOKEN,
+  getsChain: "south",
+  getsToken: TOKEN,
+  price: null,
+  spreadBasisPoints: 10,
+  amountMin: 999n,
+  amountMax: WEALTH,
+  lockedMax: WEALTH,
 };
 export const SETTINGS = {
   pairs: [PAIR],
@@ -105,7 +113,15 @@ export async function modelMarket(settings: Partial<typeof SETTINGS> = {}) {
   let maker = await start();
   await run(1);
   return {
-    ...{ clock, crema, north, south, chains, client, records, run, quote },
+    clock,
+    crema,
+    north,
+    south,
+    chains,
+    client,
+    records,
+    run,
+    quote,
     legs: (swap: Swap) => [north.legState(swap, 0), south.legState(swap, 1)],
     problems: () => maker.problems,
     restart: async (): Promise<void> => {

@@ -12,8 +12,12 @@ const RATE = 10_000;
 const seed = new Uint8Array(32).fill(7);
 const namespace = NamespaceId(5n);
 const lease: Lease = {
-  ...{ id: 3n, namespace, submitter: submitterOf(seed), bytesPerSecond: RATE },
-  ...{ fromMs: NOW - 1_000n, untilMs: NOW + 3_600_000n },
+  id: 3n,
+  namespace,
+  submitter: submitterOf(seed),
+  bytesPerSecond: RATE,
+  fromMs: NOW - 1_000n,
+  untilMs: NOW + 3_600_000n,
 };
 const genesis = keccakHash(Uint8Array.of(1));
 

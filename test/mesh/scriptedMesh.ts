@@ -66,13 +66,21 @@ export function scriptedMesh(handlers: Partial<MeshHandlers> = {}, seats: readon
     close: () => Promise.resolve(),
   };
   const mesh = new Mesh({
-    ...{ transport, thread: currentThread, limits: config.limits, logger: silentLogger },
+    transport,
+    thread: currentThread,
+    limits: config.limits,
+    logger: silentLogger,
     onFailure: (error) => failures.push(error),
     onFault: (error) => faults.push(error),
   });
   mesh.listen({ ...noHandlers, ...handlers });
   return {
-    ...{ mesh, sent, penalties, rested, failures, faults },
+    mesh,
+    sent,
+    penalties,
+    rested,
+    failures,
+    faults,
     hear: (from, message) => {
       onMessage(from, message instanceof Uint8Array ? message : encode(message));
     },

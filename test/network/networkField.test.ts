@@ -45,7 +45,9 @@ describe("network field", () => {
       const bytes = signNetworkField(seed, address, owner);
       expect(bytes.length).toBeLessThanOrEqual(NETWORK_FIELD_BYTES_MAX);
       expect(verifyNetworkField(bytes, owner)).toEqual({
-        ...{ id: peerIdFromKey(key), transportKey: key, address },
+        id: peerIdFromKey(key),
+        transportKey: key,
+        address,
         signature: bytes.slice(32, 96),
       });
       expect(formatAddress(parseAddress(address))).toBe(address);

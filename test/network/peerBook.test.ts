@@ -101,13 +101,11 @@ describe("peer book", () => {
     const reasons: Partial<Record<PeerId, DisconnectReason>> = {};
     for (const id of ids) {
       const stuck: Link = {
-        ...{
-          direction: "inbound",
-          peerMessageBytesMax: QUEUED_BYTES_MAX,
-          ageMs: () => 0,
-          sendFrom: () => undefined,
-          rest: () => undefined,
-        },
+        direction: "inbound",
+        peerMessageBytesMax: QUEUED_BYTES_MAX,
+        ageMs: () => 0,
+        sendFrom: () => undefined,
+        rest: () => undefined,
         close: (reason) => {
           reasons[id] = reason;
           book.closed(id, stuck, reason);

@@ -68,7 +68,10 @@ function situation() {
   };
   let signedMs = clock.monotonicMs();
   const committee = (id: CommitteeId): Committee => ({
-    ...{ id, randomness: ZERO_HASH, createdNumber: 1n, createdAt: 1n },
+    id,
+    randomness: ZERO_HASH,
+    createdNumber: 1n,
+    createdAt: 1n,
     members: [other, ...(now.seats.includes(id) ? [{ ...seat, transportKey: now.transportKey }] : [])],
   });
   const entry = { id: ValidatorId(2n), operator: "0x" as const, network: new Uint8Array(), keyHash: undefined };
@@ -87,9 +90,18 @@ function situation() {
         return now.isForked;
       },
       status: () => ({
-        ...{ genesisHash: ZERO_HASH, l1ChainId: 1n, stakeTable: "0x", height: Height(now.height), hash: ZERO_HASH },
-        ...{ timestamp: BigInt(clock.wallMs() - now.blockAgeMs), epoch: Epoch(1n), view: View(9n) },
-        ...{ committee: CommitteeId(1n), oldestHeight: Height(1n), l1Number: 30n, peers: now.peers },
+        genesisHash: ZERO_HASH,
+        l1ChainId: 1n,
+        stakeTable: "0x",
+        height: Height(now.height),
+        hash: ZERO_HASH,
+        timestamp: BigInt(clock.wallMs() - now.blockAgeMs),
+        epoch: Epoch(1n),
+        view: View(9n),
+        committee: CommitteeId(1n),
+        oldestHeight: Height(1n),
+        l1Number: 30n,
+        peers: now.peers,
         mempool: { transactions: 0, bytes: 0 },
       }),
     },

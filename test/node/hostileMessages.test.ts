@@ -91,8 +91,15 @@ function extremes(value: bigint): { readonly messages: Message[]; readonly answe
   const byte = Number(value & 0xffn);
   const count = Number(value & 0xffff_ffffn);
   const header: Header.Header = {
-    ...{ ...genesis, height, epoch: about, viewNumber: view, timestamp: value, l1Number: value, proposer: byte },
-    ...{ committee: CommitteeId(value), nextCommittee: CommitteeId(value) },
+    ...genesis,
+    height,
+    epoch: about,
+    viewNumber: view,
+    timestamp: value,
+    l1Number: value,
+    proposer: byte,
+    committee: CommitteeId(value),
+    nextCommittee: CommitteeId(value),
   };
   const block = Header.hash(header);
   const payload = new Uint8Array(byte);

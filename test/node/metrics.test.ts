@@ -139,15 +139,27 @@ describe("node state metrics", () => {
     registerNodeMetrics(registry, {
       core: {
         status: () => ({
-          ...{ genesisHash: ZERO_HASH, l1ChainId: 1n, stakeTable: "0x", validator: ValidatorId(1n) },
-          ...{ height: Height(7n), hash: ZERO_HASH, timestamp: 5_000n, epoch: EPOCH, view: View(9n) },
-          ...{ committee: CommitteeId(1n), oldestHeight: Height(1n), l1Number: 30n, peers: 3 },
-          ...{ mempool: { transactions: 2, bytes: 100 } },
+          genesisHash: ZERO_HASH,
+          l1ChainId: 1n,
+          stakeTable: "0x",
+          validator: ValidatorId(1n),
+          height: Height(7n),
+          hash: ZERO_HASH,
+          timestamp: 5_000n,
+          epoch: EPOCH,
+          view: View(9n),
+          committee: CommitteeId(1n),
+          oldestHeight: Height(1n),
+          l1Number: 30n,
+          peers: 3,
+          mempool: { transactions: 2, bytes: 100 },
         }),
         sizes: () => ({ views: 4 }),
       },
       health: () => ({
-        ...{ duty: "member", isVoting: false, ...(validator && { validator }) },
+        duty: "member",
+        isVoting: false,
+        ...(validator && { validator }),
         problems: [{ code: "record-lost", message: "", remedy: "", isLasting: true }],
       }),
       l1: {
@@ -156,8 +168,12 @@ describe("node state metrics", () => {
         lightClient: () => "expired",
         endpoints: () => [
           {
-            ...{ url: "https://l1.example", healthy: true, limited: false },
-            ...{ head: undefined, failures: 0, lastError: undefined },
+            url: "https://l1.example",
+            healthy: true,
+            limited: false,
+            head: undefined,
+            failures: 0,
+            lastError: undefined,
           },
         ],
       },

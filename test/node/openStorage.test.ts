@@ -54,13 +54,20 @@ async function aChain(): Promise<string> {
   const bls = await createNativeBls();
   const secretKeys = [1, 2, 3, 4].map((byte) => new Uint8Array(32).fill(byte));
   const members = secretKeys.map((secretKey, seat): Committee.Member => ({
-    ...{ weight: 1n, transportKey: new Uint8Array(32).fill(seat + 1), address: "" },
-    ...{ validator: ValidatorId(BigInt(seat) + 1n), key: bls.publicKey(secretKey) },
+    weight: 1n,
+    transportKey: new Uint8Array(32).fill(seat + 1),
+    address: "",
+    validator: ValidatorId(BigInt(seat) + 1n),
+    key: bls.publicKey(secretKey),
   }));
   const genesis = Genesis.hash(config);
   const directory = temporary();
   await writeLongChain(join(directory, "chain"), {
-    ...{ blocks: BLOCKS, payloadBytes: 900, config, domain, secretKeys },
+    blocks: BLOCKS,
+    payloadBytes: 900,
+    config,
+    domain,
+    secretKeys,
     committee: { id: CommitteeId(1n), members, randomness: genesis, createdNumber: 1n, createdAt: 1n },
     anchor: { number: 10n, hash: genesis },
   });

@@ -35,8 +35,11 @@ const registration = signRegistration(bls, {
 
 /** The validator's state on L1. */
 const entry: ValidatorEntry = {
-  ...{ id: ValidatorId(1n), operator: registration.operator, network: fromHex(registration.network) },
-  ...{ keyHash: undefined, status: "active" },
+  id: ValidatorId(1n),
+  operator: registration.operator,
+  network: fromHex(registration.network),
+  keyHash: undefined,
+  status: "active",
 };
 
 describe("registration file", () => {
@@ -105,7 +108,10 @@ describe("own network field", () => {
       },
     };
     watchRegistration({
-      ...{ follower, logger, transportKey: present.publicKey, signers: () => [keys.voting] },
+      follower,
+      logger,
+      transportKey: present.publicKey,
+      signers: () => [keys.voting],
       nextTransportKey: () => Promise.resolve(next?.publicKey),
       book: { chainId: registration.l1ChainId, stakeTable: registration.stakeTable },
       replaced: () => (replaced += 1),

@@ -269,10 +269,20 @@ function validator(clock: ManualClock, now: () => Situation) {
   registerNodeMetrics(registry, {
     core: {
       status: () => ({
-        ...{ genesisHash: ZERO_HASH, l1ChainId: 1n, stakeTable: "0x", validator: ValidatorId(1n) },
-        ...{ height: Height(7n), hash: ZERO_HASH, timestamp: seen.finalizedMs, epoch: Epoch(1n), view: View(9n) },
-        ...{ committee: CommitteeId(1n), oldestHeight: Height(1n), l1Number: seen.l1Number - now().anchorLag },
-        ...{ peers: now().peers, mempool: { transactions: 0, bytes: 0 } },
+        genesisHash: ZERO_HASH,
+        l1ChainId: 1n,
+        stakeTable: "0x",
+        validator: ValidatorId(1n),
+        height: Height(7n),
+        hash: ZERO_HASH,
+        timestamp: seen.finalizedMs,
+        epoch: Epoch(1n),
+        view: View(9n),
+        committee: CommitteeId(1n),
+        oldestHeight: Height(1n),
+        l1Number: seen.l1Number - now().anchorLag,
+        peers: now().peers,
+        mempool: { transactions: 0, bytes: 0 },
       }),
       sizes: () => ({}),
     },
@@ -283,7 +293,9 @@ function validator(clock: ManualClock, now: () => Situation) {
       endpoints: () => [],
     },
     health: () => ({
-      ...{ duty: "member", validator: ValidatorId(1n), isVoting: now().votes },
+      duty: "member",
+      validator: ValidatorId(1n),
+      isVoting: now().votes,
       problems: now().problems.map((code) => ({ code, message: "", remedy: "", isLasting: false })),
     }),
     clock,
@@ -409,7 +421,9 @@ function expected(expr: string, minute: number, alerts: readonly string[]): obje
 async function story(name: string, { event, ...fault }: Fault, firing: readonly string[]): Promise<object> {
   const expr = 'count by (alertname) (ALERTS{alertstate="firing"})';
   return {
-    ...{ name, interval: "1m", input_series: await live([(minute) => (minute < BEGIN ? {} : fault)], event) },
+    name,
+    interval: "1m",
+    input_series: await live([(minute) => (minute < BEGIN ? {} : fault)], event),
     promql_expr_test: [expected(expr, BEGIN - 1, []), expected(expr, END, firing)],
   };
 }

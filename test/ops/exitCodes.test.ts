@@ -14,9 +14,17 @@ import { provideDatabase, temporaryFolder } from "../relayer/support/backends.ts
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const ADDRESS = `0x${"12".repeat(20)}`;
 const BOOK = {
-  ...{ chainId: 1, deployedAtBlock: 0, genesisHash: `0x${"34".repeat(32)}`, token: ADDRESS },
-  ...{ stakeTable: ADDRESS, lightClient: ADDRESS, slasher: ADDRESS },
-  ...{ confirmationVerifier: ADDRESS, outages: ADDRESS, leases: ADDRESS, swaps: ADDRESS },
+  chainId: 1,
+  deployedAtBlock: 0,
+  genesisHash: `0x${"34".repeat(32)}`,
+  token: ADDRESS,
+  stakeTable: ADDRESS,
+  lightClient: ADDRESS,
+  slasher: ADDRESS,
+  confirmationVerifier: ADDRESS,
+  outages: ADDRESS,
+  leases: ADDRESS,
+  swaps: ADDRESS,
 };
 const KEY = `0x${"56".repeat(32)}`;
 

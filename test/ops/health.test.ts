@@ -45,12 +45,20 @@ describe("health and readiness responses match docs/operating/health.md", () => 
         advance: () => true,
         drain: () => Promise.resolve(),
       },
-      ...{ metrics: createMetrics(), logger: silentLogger, host: "127.0.0.1", port: 0, adminToken: TOKEN },
+      metrics: createMetrics(),
+      logger: silentLogger,
+      host: "127.0.0.1",
+      port: 0,
+      adminToken: TOKEN,
     });
     bases.set("relayer", relayer.url);
     const sidecar = createConductor({
-      ...{ logger: silentLogger, metrics: createSidecarMetrics(), commit: () => Promise.resolve() },
-      ...{ mayStart: () => true, isReady: () => situation === "works", isHelpless: () => situation === "helpless" },
+      logger: silentLogger,
+      metrics: createSidecarMetrics(),
+      commit: () => Promise.resolve(),
+      mayStart: () => true,
+      isReady: () => situation === "works",
+      isHelpless: () => situation === "helpless",
       status: () => ({ status: REASON }),
     });
     bases.set("sidecar", await sidecar.listen({ host: "127.0.0.1", port: 0 }));

@@ -241,7 +241,13 @@ async function openTab(
   await resize(size);
   await send("Page.navigate", { url });
   return {
-    ...{ problems, requests, evaluate, until, painted, resize, press },
+    problems,
+    requests,
+    evaluate,
+    until,
+    painted,
+    resize,
+    press,
     see: (text) => until(`“${text}” is shown`, `document.body.innerText.includes(${JSON.stringify(text)})`),
     click: async (name, within = "body") => {
       await evaluate(`${await control(name, within)}.click()`);

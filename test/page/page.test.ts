@@ -90,8 +90,13 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
   beforeAll(async () => {
     const silent = { step: () => undefined, event: () => undefined, note: () => undefined };
     network = await bringUp({
-      ...{ options: OPTIONS, layout: createLayout(undefined), epochLength: EPOCH_BLOCKS, processes, signal },
-      ...{ progress: silent, leasedNamespaces: [ROLLUP] },
+      options: OPTIONS,
+      layout: createLayout(undefined),
+      epochLength: EPOCH_BLOCKS,
+      processes,
+      signal,
+      progress: silent,
+      leasedNamespaces: [ROLLUP],
     });
     await prepareStakingDemo(network, UNBONDING_SECONDS);
     const client = await network.client(0);

@@ -17,7 +17,11 @@ const FEES = { maxFeePerGas: 0n, maxPriorityFeePerGas: 0n };
 function stateAt(l1Height: bigint, height: bigint, timestamp: bigint): State {
   const position = { height: Height(l1Height), epoch: Epoch(1n), committee: CommitteeId(1n) };
   const chain = new TestChain({
-    ...{ chainId: 1n, stakeTable: `0x${"00".repeat(20)}`, salt: ZERO_HASH, epochLength: 100n, l1Number: () => 1n },
+    chainId: 1n,
+    stakeTable: `0x${"00".repeat(20)}`,
+    salt: ZERO_HASH,
+    epochLength: 100n,
+    l1Number: () => 1n,
     signers: { committee: 1n, secretKeys: [new Uint8Array(32).fill(1)] },
   });
   chain.grow(1);
@@ -70,8 +74,12 @@ describe("relayer metrics", () => {
   it("gas used is measured against the gas limit", async () => {
     const metrics = createMetrics();
     const mined = {
-      ...{ hash: ZERO_HASH, blockNumber: 1, blockHash: ZERO_HASH },
-      ...{ succeeded: true, gasUsed: 80_000n, feePerGas: 2_000_000_000n },
+      hash: ZERO_HASH,
+      blockNumber: 1,
+      blockHash: ZERO_HASH,
+      succeeded: true,
+      gasUsed: 80_000n,
+      feePerGas: 2_000_000_000n,
     };
     metrics.mined(mined, 100_000n);
     metrics.mined({ ...mined, succeeded: false }, null);
@@ -97,7 +105,12 @@ describe("relayer metrics", () => {
       metrics,
     );
     const unsigned = {
-      ...{ chainId: 1n, nonce: 0, to: "0x", data: "0x", value: 0n, gasLimit: 0n },
+      chainId: 1n,
+      nonce: 0,
+      to: "0x",
+      data: "0x",
+      value: 0n,
+      gasLimit: 0n,
       ...FEES,
     };
     await expect(signer.sign(unsigned)).rejects.toThrow(KeyError);

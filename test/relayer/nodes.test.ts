@@ -13,7 +13,11 @@ const TIMEOUT_MS = 3_000;
 
 it("SOURCE-1: an unresponsive node delays only one request, and is used again once it recovers", async () => {
   const chain = new TestChain({
-    ...{ chainId: 1n, stakeTable: `0x${"00".repeat(20)}`, salt: saltOf("x"), epochLength: 100n, l1Number: () => 1n },
+    chainId: 1n,
+    stakeTable: `0x${"00".repeat(20)}`,
+    salt: saltOf("x"),
+    epochLength: 100n,
+    l1Number: () => 1n,
     signers: { committee: 1n, secretKeys: [new Uint8Array(32).fill(1)] },
   });
   chain.grow(1);

@@ -39,7 +39,10 @@ describe.each(presentBackends())("the queue on %s", (kind) => {
     const offered: Intent[] = [];
     const ends: string[] = [];
     const worker = startWorker(opened.backend, {
-      ...{ queue: queueName(ACCOUNT), pollMs: 20, clock: systemClock, logger: silentLogger },
+      queue: queueName(ACCOUNT),
+      pollMs: 20,
+      clock: systemClock,
+      logger: silentLogger,
       offer: (intent) => {
         const status = statuses[Math.min(offered.length, statuses.length - 1)] ?? MINED;
         offered.push(intent);

@@ -43,8 +43,12 @@ async function startRemote(world: World, chainId: number): Promise<Remote> {
   const signer = new Wallet(FIRST_KEY, anvil.provider);
   const l1Block = await deployL1Block(signer);
   const connection = createL1Client({
-    ...{ urls: [anvil.url], chainId: BigInt(chainId), finality: { kind: "tag" }, timeoutMs: 5_000 },
-    ...{ clock: systemClock, logger: silentLogger },
+    urls: [anvil.url],
+    chainId: BigInt(chainId),
+    finality: { kind: "tag" },
+    timeoutMs: 5_000,
+    clock: systemClock,
+    logger: silentLogger,
   });
   const { book } = world.deployment;
   const settings = settingsOf({ epochLength: EPOCH_LENGTH, rotationInterval: 1 });

@@ -12,8 +12,14 @@ import { temporaryFolder } from "./support/backends.ts";
 const HERE = `0x${"11".repeat(20)}`;
 const BOOK = {
   chainId: 31337,
-  ...{ token: HERE, stakeTable: HERE, lightClient: HERE, slasher: HERE },
-  ...{ confirmationVerifier: HERE, outages: HERE, leases: HERE, swaps: HERE },
+  token: HERE,
+  stakeTable: HERE,
+  lightClient: HERE,
+  slasher: HERE,
+  confirmationVerifier: HERE,
+  outages: HERE,
+  leases: HERE,
+  swaps: HERE,
   deployedAtBlock: 0,
   genesisHash: `0x${"44".repeat(32)}`,
 };

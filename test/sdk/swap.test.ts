@@ -59,7 +59,10 @@ beforeAll(async () => {
   node = memoryNode(new Chain(committees, domain));
   api = await createApi({ queries: node.queries, config, clock: systemClock, logger: silentLogger });
   client = await createClient({
-    ...{ endpoints: [await api.listen({ host: "127.0.0.1", port: 0 })], clock, bls, limits: { pollMs: 20 } },
+    endpoints: [await api.listen({ host: "127.0.0.1", port: 0 })],
+    clock,
+    bls,
+    limits: { pollMs: 20 },
     network: { ...network, l1ChainId: domain.chainId, stakeTable: domain.stakeTable },
     committees: pinnedCommittees(
       committees.map(({ committee }) => committee),
@@ -170,8 +173,13 @@ describe("a market maker", () => {
     const chains = new Map<string, EscrowChain>();
     for (const [name, deployed] of Object.entries({ north: escrow, south })) {
       const chain = await openEscrowChain({
-        ...{ name, rpc, wallet, clock: systemClock, logger: silentLogger },
-        ...{ escrow: addressOf(await deployed.getAddress()), maxFee: 10n ** 12n },
+        name,
+        rpc,
+        wallet,
+        clock: systemClock,
+        logger: silentLogger,
+        escrow: addressOf(await deployed.getAddress()),
+        maxFee: 10n ** 12n,
       });
       await chain.look([]);
       await chain.prepare(addressOf(token), name === "south");
@@ -195,15 +203,25 @@ describe("a market maker", () => {
     const blocks = growing(node);
     const maker = new MarketMaker(
       {
-        ...{ client, chains, epochLength: network.epochLength, account: addressOf(wallet.address) },
-        ...{ records: new SwapRecords(createMemoryStore()), prices: { priceOf: () => 10n ** 18n } },
-        ...{ clock: systemClock, random: systemRandom, logger: silentLogger, observer: silentObserver },
+        client,
+        chains,
+        epochLength: network.epochLength,
+        account: addressOf(wallet.address),
+        records: new SwapRecords(createMemoryStore()),
+        prices: { priceOf: () => 10n ** 18n },
+        clock: systemClock,
+        random: systemRandom,
+        logger: silentLogger,
+        observer: silentObserver,
       },
       { ...SETTINGS, pairs: [{ ...PAIR, paysToken: addressOf(token), getsToken: addressOf(token) }] },
     );
     await maker.start();
     const server = await createServer({
-      ...{ offer: (request) => maker.offer(request), pairs: [], priceOf: () => undefined, logger: silentLogger },
+      offer: (request) => maker.offer(request),
+      pairs: [],
+      priceOf: () => undefined,
+      logger: silentLogger,
     });
     const url = await server.listen({ host: "127.0.0.1", port: 0 });
     const control = new AbortController();
@@ -281,8 +299,14 @@ it("a contract learns from a fresh confirmation which block another chain's sequ
 });
 
 const PAIR = {
-  ...{ name: "same", paysChain: "north", getsChain: "south", price: null, spreadBasisPoints: 1_000 },
-  ...{ amountMin: 0n, amountMax: 10n ** 30n, lockedMax: 10n ** 30n },
+  name: "same",
+  paysChain: "north",
+  getsChain: "south",
+  price: null,
+  spreadBasisPoints: 1_000,
+  amountMin: 0n,
+  amountMax: 10n ** 30n,
+  lockedMax: 10n ** 30n,
 };
 const SETTINGS = {
   blocks: 8,

@@ -66,11 +66,20 @@ async function freePort(): Promise<number> {
 /** An in-process stand-in for the signer process. */
 async function serve(address: SignerAddress): Promise<void> {
   keys = await openLocalKeys({
-    ...{ fileSystem: nodeFileSystem, directory: join(directory, "keys"), password: "pass", domain, bls },
-    ...{ clock: systemClock, logger: silentLogger },
+    fileSystem: nodeFileSystem,
+    directory: join(directory, "keys"),
+    password: "pass",
+    domain,
+    bls,
+    clock: systemClock,
+    logger: silentLogger,
   });
   service = new SignerService({
-    ...{ keys, genesis, clock: systemClock, logger: silentLogger, isAllowed: () => Promise.resolve(isResumeAllowed) },
+    keys,
+    genesis,
+    clock: systemClock,
+    logger: silentLogger,
+    isAllowed: () => Promise.resolve(isResumeAllowed),
     onFatal: (error) => {
       throw error;
     },
@@ -117,8 +126,13 @@ beforeEach(async () => {
   directory = mkdtempSync(join(tmpdir(), "crema-signer-"));
   isResumeAllowed = false;
   await createValidatorKeys({
-    ...{ fileSystem: nodeFileSystem, directory: join(directory, "keys"), password: "pass", genesis, bls },
-    ...{ random: systemRandom, derivation: "pbkdf2" },
+    fileSystem: nodeFileSystem,
+    directory: join(directory, "keys"),
+    password: "pass",
+    genesis,
+    bls,
+    random: systemRandom,
+    derivation: "pbkdf2",
   });
 });
 
@@ -244,7 +258,11 @@ describe("a remote signer", () => {
     let isSilent = false;
     let asked = 0;
     const remote = new RemoteKeys({
-      ...{ clock, random: systemRandom, logger: silentLogger, genesis, isReady: () => true },
+      clock,
+      random: systemRandom,
+      logger: silentLogger,
+      genesis,
+      isReady: () => true,
       connect: ({ received, closed }) => ({
         send: (bytes) => {
           const request = decodeRequest(bytes);

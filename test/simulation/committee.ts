@@ -126,7 +126,9 @@ export function forkingCast(): Cast {
   const right = new Set([1, 5, 7, 8]);
   return {
     validators: weights.map((each, index) => ({ weights: each, isHonest: !twins.includes(index) })),
-    ...{ twins, followers: 1, notes: ["byzantine:halfOfCommittee1"] },
+    twins,
+    followers: 1,
+    notes: ["byzantine:halfOfCommittee1"],
     side: (machine) => (right.has(machine) ? "right" : "left"),
   };
 }

@@ -92,8 +92,10 @@ async function offer(
 }
 
 const LONG_TRANSACTIONS = {
-  ...{ transactionBytesMax: 2 ** 21, transactionsMax: 10_000 },
-  ...{ namespacesMax: 100, payloadBytesMax: 2 ** 23 },
+  transactionBytesMax: 2 ** 21,
+  transactionsMax: 10_000,
+  namespacesMax: 100,
+  payloadBytesMax: 2 ** 23,
 };
 
 describe("load", () => {

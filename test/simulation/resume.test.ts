@@ -24,7 +24,10 @@ const RIGHT = new Set([1, 5, 7, 8, 9]);
 async function forkedWorld(seed: bigint, absent?: number): Promise<World> {
   const { validators, twins } = forkingCast();
   const world = new World({
-    ...{ seed, validators, twins, followers: 2 },
+    seed,
+    validators,
+    twins,
+    followers: 2,
     side: (machine) => (RIGHT.has(machine) ? "right" : "left"),
   });
   world.start();

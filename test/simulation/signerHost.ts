@@ -59,7 +59,11 @@ export class SignerHost {
     };
     const keys = { ...oneKey(signer), signers: () => [signer] };
     this.#service = new SignerService({
-      ...{ clock, keys, genesis: domain.salt, logger: silentLogger, isAllowed: () => Promise.resolve(false) },
+      clock,
+      keys,
+      genesis: domain.salt,
+      logger: silentLogger,
+      isAllowed: () => Promise.resolve(false),
       onFatal: (error) => {
         trace.fatal.push({ machine: this.#validator, error: new Error(String(error)) });
       },
@@ -88,7 +92,11 @@ export class SignerHost {
     const { domain } = this.#world;
     const connect = (events: LinkEvents): Link => this.#connect(clock, events);
     return new RemoteKeys({
-      ...{ connect, clock, genesis: domain.salt, logger: silentLogger, isReady: () => true },
+      connect,
+      clock,
+      genesis: domain.salt,
+      logger: silentLogger,
+      isReady: () => true,
       random: this.#world.random(`node ${String(this.#world.scheduler.nowMs)}`),
     });
   }

@@ -92,18 +92,33 @@ export async function runSoak(options: SoakOptions): Promise<SoakReport> {
   try {
     const network = await bringUp({
       options: {
-        ...{ blocks: undefined, json: true, chaos: true, validators: options.validators, timeoutSeconds: 3_600 },
+        blocks: undefined,
+        json: true,
+        chaos: true,
+        validators: options.validators,
+        timeoutSeconds: 3_600,
         dataDir: options.dataDir,
       },
       layout: createLayout(options.dataDir),
       epochLength: EPOCH_BLOCKS,
-      ...{ processes, progress, signal: control.signal },
+      processes,
+      progress,
+      signal: control.signal,
       isRelayed: false,
     });
     const nowMs = systemClock.monotonicMs();
     const soak: Soak = {
-      ...{ options, network, control, inspectorPort, findings: [] },
-      ...{ kills: 0, height: 0n, progressMs: nowMs, longestPauseMs: 0, rssMaxBytes: 0, unexpectedExits: 0 },
+      options,
+      network,
+      control,
+      inspectorPort,
+      findings: [],
+      kills: 0,
+      height: 0n,
+      progressMs: nowMs,
+      longestPauseMs: 0,
+      rssMaxBytes: 0,
+      unexpectedExits: 0,
     };
     processes.onUnexpectedExit((ended) => {
       noteExit(soak, ended);

@@ -15,7 +15,9 @@ export function sourceOf(name: string, reply: (question: Question) => Answer | u
   const asked: Question[] = [];
   const blamed: (string | Error)[] = [];
   return {
-    ...{ name, asked, blamed },
+    name,
+    asked,
+    blamed,
     ask: (question, signal) => {
       asked.push(question);
       const answer = reply(question);

@@ -64,7 +64,15 @@ export async function syncWorld(sources: readonly Source[], options: SyncOptions
   const payloads = new Payloads({ chain, fetcher, config, logger: silentLogger, retentionHeights, committee });
   const announced: Height[] = [];
   const ports: SyncPorts = {
-    ...{ clock, config, domain, bls: fakeBls, l1, chain, fetcher, payloads, committee },
+    clock,
+    config,
+    domain,
+    bls: fakeBls,
+    l1,
+    chain,
+    fetcher,
+    payloads,
+    committee,
     signed: () => Promise.resolve(),
     announce: ({ blocks }) => announced.push(...blocks.map(({ header }) => header.height)),
     stored: () => undefined,

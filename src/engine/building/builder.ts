@@ -129,7 +129,9 @@ export class Builder {
       return true;
     }
     this.#proposed = {
-      ...{ block: Header.hash(built.header), view, builtAtMs: clock.monotonicMs() },
+      block: Header.hash(built.header),
+      view,
+      builtAtMs: clock.monotonicMs(),
       isFull: built.opened.bytes.length >= FULL_SHARE * budget.bytes,
       isOversized: transactions.some(({ envelope }) => envelope.length > budget.bytes),
     };

@@ -132,7 +132,11 @@ async function specOf(options: ChainOptions, accounts: readonly Wallet[], poster
   const { chainId, l1, fjordAfterSeconds } = options;
   const l1Origin = await firstBlock(l1);
   return {
-    ...{ chainId, l1ChainId: L1_CHAIN_ID, blockSeconds: BLOCK_SECONDS, l1Origin, batcher: poster.address },
+    chainId,
+    l1ChainId: L1_CHAIN_ID,
+    blockSeconds: BLOCK_SECONDS,
+    l1Origin,
+    batcher: poster.address,
     funded: accounts.map(({ address }) => address),
     fjord: fjordAfterSeconds === undefined ? 0 : l1Origin.timestamp + fjordAfterSeconds,
   };
@@ -157,8 +161,15 @@ async function createSets(
     const [rpc = 0, engine = 0, p2p = 0, node = 0, sidecar = 0, peers = 0] = ports.slice(index * PORTS_PER_SET);
     const name = `${String(chainId)}-${kind}`;
     const setOptions: SetOptions = {
-      ...{ name, isSequencer: index < options.sequencers, chainId, processes, binaries },
-      ...{ dataDir: layout.dataDir, logs: layout.logs, l1Url: l1.url, l1Depth: L1_DEPTH },
+      name,
+      isSequencer: index < options.sequencers,
+      chainId,
+      processes,
+      binaries,
+      dataDir: layout.dataDir,
+      logs: layout.logs,
+      l1Url: l1.url,
+      l1Depth: L1_DEPTH,
       ports: { rpc, engine, p2p, node, sidecar, peers },
       hasSidecar: crema !== undefined,
       peers: () => sets.filter((other) => other.name !== name).map(({ enode }) => enode),

@@ -37,7 +37,9 @@ export async function runDemoChain(ports: DemoPorts, binaries: Binaries): Promis
   const [follower] = chain.sets.filter(({ isSequencer }) => !isSequencer);
   if (follower === undefined) return;
   const traffic = startTraffic({
-    ...{ accounts: chain.accounts.slice(0, USERS), chainId: DEMO_CHAIN_ID, restMs: USER_REST_MS },
+    accounts: chain.accounts.slice(0, USERS),
+    chainId: DEMO_CHAIN_ID,
+    restMs: USER_REST_MS,
     targets: () => sequencers.map(({ rpc }) => rpc),
   });
   await new Promise<void>((resolve) => {

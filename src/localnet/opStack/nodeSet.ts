@@ -122,7 +122,13 @@ export function createNodeSet(options: SetOptions): NodeSet {
       isReady,
     );
   return {
-    ...{ name, isSequencer, ports, rpc, node, links, ...files },
+    name,
+    isSequencer,
+    ports,
+    rpc,
+    node,
+    links,
+    ...files,
     rpcUrl: url(ports.rpc),
     engineUrl: url(ports.engine),
     nodeUrl: url(ports.node),

@@ -78,7 +78,10 @@ export async function createChain(options: ChainOptions): Promise<LocalChain> {
   await rpc.call("evm_setAutomine", [false]);
   const rpcUrl = `http://127.0.0.1:${String(port)}`;
   const settings: SequencerSettings = {
-    ...{ networkFile: layout.networkFile, chainId, nodeUrl: node.url, port },
+    networkFile: layout.networkFile,
+    chainId,
+    nodeUrl: node.url,
+    port,
     stateFile: options.isDurable ? stateFile(dataDir, name) : null,
   };
   const sequencer = createService(

@@ -42,8 +42,13 @@ export function createTaker(
   writeSecret(keyFile, account.privateKey);
   const [first, second] = chains;
   const settings = (): TakerSettings => ({
-    ...{ networkFile, marketMaker: marketMaker.url, chains: [describe(first), describe(second)] },
-    ...{ keyFile, swapsFile: join(dataDir, `${name}-swaps.json`), restMs, isTrading: isTrading() },
+    networkFile,
+    marketMaker: marketMaker.url,
+    chains: [describe(first), describe(second)],
+    keyFile,
+    swapsFile: join(dataDir, `${name}-swaps.json`),
+    restMs,
+    isTrading: isTrading(),
   });
   return createService(
     processes,

@@ -106,15 +106,28 @@ async function createMarketMaker(
   const [first, second] = chains;
   const pairOf = (pays: LocalChain, gets: LocalChain): object => ({
     name: `${pays.name} to ${gets.name}`,
-    ...{ paysChain: pays.name, paysToken: pays.token, getsChain: gets.name, getsToken: gets.token },
-    ...{ price: 1, spreadBasisPoints: SPREAD_BASIS_POINTS, amountMin: 0.1, amountMax: 1_000, lockedMax: 100_000 },
+    paysChain: pays.name,
+    paysToken: pays.token,
+    getsChain: gets.name,
+    getsToken: gets.token,
+    price: 1,
+    spreadBasisPoints: SPREAD_BASIS_POINTS,
+    amountMin: 0.1,
+    amountMax: 1_000,
+    lockedMax: 100_000,
   });
   const config = {
-    ...{ network: networkFile, keyFile, dataDir: join(dataDir, name), httpPort, statusPort },
+    network: networkFile,
+    keyFile,
+    dataDir: join(dataDir, name),
+    httpPort,
+    statusPort,
     chains: chains.map(({ name: chain, rpcUrl, book }) => ({ name: chain, rpcUrl, escrow: book.swaps })),
     pairs: [pairOf(first, second), pairOf(second, first)],
     // The limits are generous, because killed takers abandon many swaps.
-    ...{ openMax: 1_000, openPerStrangerMax: 100, abandonedPerHourMax: 10_000 },
+    openMax: 1_000,
+    openPerStrangerMax: 100,
+    abandonedPerHourMax: 10_000,
   };
   // Every JSON document is a YAML document.
   writeFileSync(configFile, `${JSON.stringify(config, null, 2)}\n`);

@@ -39,8 +39,14 @@ const schema = z.object({
   checkpoints: z
     .array(
       z.object({
-        ...{ height: integer, block: hash, begin: blockId, hasBegun: z.boolean(), head: blockId },
-        ...{ submitter: z.int().optional(), settings: z.int().optional(), settingsAtMs: integer },
+        height: integer,
+        block: hash,
+        begin: blockId,
+        hasBegun: z.boolean(),
+        head: blockId,
+        submitter: z.int().optional(),
+        settings: z.int().optional(),
+        settingsAtMs: integer,
       }),
     )
     .max(CHECKPOINTS_MAX),
@@ -158,7 +164,8 @@ async function load(file: string, chain: Chain): Promise<readonly Checkpoint[] |
       return decoded?.kind === "settings" ? inForceOf(decoded) : undefined;
     });
     return parsed.data.checkpoints.map(({ height, block, settings: place, submitter, ...rest }) => ({
-      ...{ height: Height(height), block },
+      height: Height(height),
+      block,
       state: { ...rest, submitter, settings: place === undefined ? undefined : settings[place] },
     }));
   } catch (error) {

@@ -23,8 +23,16 @@ export type Changes = Partial<SystemConfig>;
 
 /** The system config before anything is set. */
 export const UNSET: SystemConfig = {
-  ...{ batcher: 0n, baseFeeScalar: 0n, blobBaseFeeScalar: 0n, gasLimit: 0n, denominator: 0n, elasticity: 0n },
-  ...{ operatorFeeScalar: 0n, operatorFeeConstant: 0n, minBaseFee: 0n, daFootprintGasScalar: 0n },
+  batcher: 0n,
+  baseFeeScalar: 0n,
+  blobBaseFeeScalar: 0n,
+  gasLimit: 0n,
+  denominator: 0n,
+  elasticity: 0n,
+  operatorFeeScalar: 0n,
+  operatorFeeConstant: 0n,
+  minBaseFee: 0n,
+  daFootprintGasScalar: 0n,
 };
 
 export const CONFIG_UPDATE = keccakHash(new TextEncoder().encode("ConfigUpdate(uint256,uint8,bytes)"));

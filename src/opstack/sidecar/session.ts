@@ -120,7 +120,17 @@ export class Session {
     const seed = key?.seed ?? new Uint8Array(0);
     this.confirmed = confirmed;
     this.offers = new Offers({
-      ...{ chain, client, peers, clock, logger, confirmed, seat, signal, halted, judge: signingJudge, key: seed },
+      chain,
+      client,
+      peers,
+      clock,
+      logger,
+      confirmed,
+      seat,
+      signal,
+      halted,
+      judge: signingJudge,
+      key: seed,
       standbyDelayMs: ports.standbyDelayMs,
       notTaken: () => {
         metrics.notTaken.inc();

@@ -59,8 +59,14 @@ function intrude(
 ): void {
   const { privateKey: key, certificate: cert } = identity;
   const options: ConnectionOptions & TcpNetConnectOpts = {
-    ...{ host, port, localAddress: strangersAddress(number), key, cert },
-    ...{ minVersion: "TLSv1.3", rejectUnauthorized: false, servername: "" },
+    host,
+    port,
+    localAddress: strangersAddress(number),
+    key,
+    cert,
+    minVersion: "TLSv1.3",
+    rejectUnauthorized: false,
+    servername: "",
   };
   const socket = connectTls(options).resume();
   leaveSoon(socket);
@@ -90,8 +96,19 @@ function extremeMessages(value: bigint): readonly Message[] {
   const [epoch, view, height, committee] = [Epoch(value), View(value), Height(value), CommitteeId(value)];
   const hash = keccakHash(Uint8Array.of(1));
   const header: Header.Header = {
-    ...{ height, epoch, viewNumber: view, committee, timestamp: value, parent: hash, history: hash, payload: hash },
-    ...{ namespaces: hash, l1Number: value, l1Hash: hash, nextCommittee: committee, proposer: 0xffff },
+    height,
+    epoch,
+    viewNumber: view,
+    committee,
+    timestamp: value,
+    parent: hash,
+    history: hash,
+    payload: hash,
+    namespaces: hash,
+    l1Number: value,
+    l1Hash: hash,
+    nextCommittee: committee,
+    proposer: 0xffff,
   };
   const vote = Vote.finalize(epoch, view, Header.hash(header));
   const certificate = { vote, absent: Uint8Array.of(0), signature: new Uint8Array(96) };

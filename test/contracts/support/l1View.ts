@@ -102,7 +102,10 @@ export function viewOf(storage: L1Storage, number: bigint, timestamp: bigint): L
   const slot = (address: string, index: bigint): string[] =>
     tries.get(address.toLowerCase())?.prove(slotKey(index)) ?? [];
   return {
-    ...{ header, hash: keccak256(header), account, slot },
+    header,
+    hash: keccak256(header),
+    account,
+    slot,
     answer: (method, [address, slots]) => {
       if (method !== "eth_getProof") {
         const shown = ([name, field]: [string, string | bigint]) =>
@@ -127,12 +130,26 @@ function slotKey(slot: bigint): string {
 function headerOf(stateRoot: string, number: bigint, timestamp: bigint): Record<string, string | bigint> {
   const hash = (name: string): string => word(`l1 ${name}`);
   return {
-    ...{ parentHash: hash("parent"), sha3Uncles: hash("uncles"), miner: zeroPadValue("0x11", 20), stateRoot },
-    ...{ transactionsRoot: hash("transactions"), receiptsRoot: hash("receipts") },
-    ...{ logsBloom: concat(Array.from({ length: 8 }, () => hash("bloom"))), difficulty: 0n, number },
-    ...{ gasLimit: 36_000_000n, gasUsed: 12_345_678n, timestamp, extraData: "0x", mixHash: hash("randao") },
-    ...{ nonce: "0x0000000000000000", baseFeePerGas: 7n, withdrawalsRoot: hash("withdrawals") },
-    ...{ blobGasUsed: 131_072n, excessBlobGas: 0n, parentBeaconBlockRoot: hash("beacon root") },
+    parentHash: hash("parent"),
+    sha3Uncles: hash("uncles"),
+    miner: zeroPadValue("0x11", 20),
+    stateRoot,
+    transactionsRoot: hash("transactions"),
+    receiptsRoot: hash("receipts"),
+    logsBloom: concat(Array.from({ length: 8 }, () => hash("bloom"))),
+    difficulty: 0n,
+    number,
+    gasLimit: 36_000_000n,
+    gasUsed: 12_345_678n,
+    timestamp,
+    extraData: "0x",
+    mixHash: hash("randao"),
+    nonce: "0x0000000000000000",
+    baseFeePerGas: 7n,
+    withdrawalsRoot: hash("withdrawals"),
+    blobGasUsed: 131_072n,
+    excessBlobGas: 0n,
+    parentBeaconBlockRoot: hash("beacon root"),
     requestsHash: hash("requests"),
   };
 }

@@ -16,8 +16,11 @@ export async function deployRemote(world: World, settings: Partial<typeof STAKE_
   const { ethers, stakeTable, lightClient, domain } = world;
   const l1Block = await ethers.deployContract("L1BlockDouble");
   const l1 = {
-    ...{ l1Block: l1Block.target, chainId: domain.chainId, unbonding: U },
-    ...{ stakeTable: stakeTable.target, lightClient: lightClient.target },
+    l1Block: l1Block.target,
+    chainId: domain.chainId,
+    unbonding: U,
+    stakeTable: stakeTable.target,
+    lightClient: lightClient.target,
   };
   const client = await ethers.deployContract("RemoteLightClient", [l1, { ...STAKE_SETTINGS, ...settings }]);
   const alike = await ethers.getContractAt("L1LightClient", client.target);

@@ -50,7 +50,13 @@ async function setUp(): Promise<SetUp> {
   const events: Event[] = [];
   const l1 = fixedL1(members);
   const builder = new Builder({
-    ...{ clock, config, members: own, mempool, budget, payloads: keeper, state: () => state },
+    clock,
+    config,
+    members: own,
+    mempool,
+    budget,
+    payloads: keeper,
+    state: () => state,
     l1: { ...l1, createdAt: (id) => (world.isL1Known ? l1.createdAt(id) : undefined) },
     leases: new LeaseBook(Genesis.hash(config)),
     knowsAllPayloads: () => world.knowsAllPayloads,
@@ -59,7 +65,10 @@ async function setUp(): Promise<SetUp> {
   });
   let submitted = 0;
   return {
-    ...{ ...payloads, builder, budget, world },
+    ...payloads,
+    builder,
+    budget,
+    world,
     build: (view, parent = genesis) => {
       const block = { header: parent, history: undefined, verdict: undefined, isCertifying: false };
       const blocks = parent === genesis ? state.blocks : new Map([[Header.hash(parent), block]]);

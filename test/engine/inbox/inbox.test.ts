@@ -55,7 +55,13 @@ async function setUp(given = committee): Promise<SetUp> {
     state = step(context, state, { ...event, nowMs: 0 }).state;
   };
   const inbox = new Inbox({
-    ...{ members: own, domain, bls: fakeBls, payloads, context, state: () => state, feed },
+    members: own,
+    domain,
+    bls: fakeBls,
+    payloads,
+    context,
+    state: () => state,
+    feed,
     inlineBytesMax: config.inlineTotalBytesMax,
     mesh: {
       penalize: (_, offence, why) => penalties.push(`${offence}: ${why}`),

@@ -40,7 +40,10 @@ function setUp(): SetUp {
   const answers: Event[] = [];
   const penalized: PeerId[] = [];
   const ports = {
-    ...{ members: membersFrom(3), domain, bls: fakeBls, feed: (event: Event) => void answers.push(event) },
+    members: membersFrom(3),
+    domain,
+    bls: fakeBls,
+    feed: (event: Event) => void answers.push(event),
     mesh: {
       self: peerOf(3),
       work: queue.offer.bind(queue),

@@ -22,7 +22,10 @@ function setUp() {
   const sent: string[] = [];
   const toLeader: string[] = [];
   const certificates = new Certificates({
-    ...{ clock, deltaMs: config.deltaMs, members: membersFrom(0), state: () => state },
+    clock,
+    deltaMs: config.deltaMs,
+    members: membersFrom(0),
+    state: () => state,
     leaderOf: (view) => Number(view % 4n),
     mesh: {
       sendToAll: (peers, message) => {

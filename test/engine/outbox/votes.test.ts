@@ -40,7 +40,10 @@ async function setUp(inlineBytesMax = 0): Promise<SetUp> {
   const world = { sync: () => Promise.resolve(), isRunning: true, refuses: false };
   const signer = plainSigner(fakeBls, expectPresent(secrets[SEAT], "a secret"), domain);
   const votes = new Votes({
-    ...{ clock: payloads.clock, logger: silentLogger, members, payloads: payloads.keeper },
+    clock: payloads.clock,
+    logger: silentLogger,
+    members,
+    payloads: payloads.keeper,
     signer: {
       sign: async (vote) => {
         if (vote.kind !== "resume") signed.push(vote);

@@ -15,9 +15,19 @@ import { memoryNode } from "./memoryNode.ts";
 const address = `0x${"12".repeat(20)}` as const;
 const chain = new Chain([makeCommittee(1)]);
 const network: PublicNetwork = {
-  ...{ chainId: 1, genesisHash: chain.at(0).hash, epochLength: 10n, deployedAtBlock: 3 },
-  ...{ stakeTable: address, lightClient: address, slasher: address, confirmationVerifier: address },
-  ...{ outages: address, leases: address, swaps: address, token: address, l1Url: "https://l1.example/path" },
+  chainId: 1,
+  genesisHash: chain.at(0).hash,
+  epochLength: 10n,
+  deployedAtBlock: 3,
+  stakeTable: address,
+  lightClient: address,
+  slasher: address,
+  confirmationVerifier: address,
+  outages: address,
+  leases: address,
+  swaps: address,
+  token: address,
+  l1Url: "https://l1.example/path",
 };
 const page = { plain: Buffer.from("plain"), gzipped: Buffer.from("zipped"), tag: '"1"' };
 const node = memoryNode(chain);
@@ -71,7 +81,9 @@ it("reports each namespace's usage of a block", async () => {
   expect(next).toBeUndefined();
   expect(summaries).toMatchObject([
     {
-      ...{ height: header.height, hash, timestamp: header.timestamp },
+      height: header.height,
+      hash,
+      timestamp: header.timestamp,
       namespaces: [
         { namespace: 7n, transactions: 2, bytes: 6 },
         { namespace: 9n, transactions: 1, bytes: 3 },

@@ -78,7 +78,12 @@ class World {
     this.#record = record;
     this.#control = new AbortController();
     const signer = new BondSigner({
-      ...{ client: this.crema.client, chain: CHAIN, domain: DOMAIN, record, l1: this.#l1, l2: this.#l2 },
+      client: this.crema.client,
+      chain: CHAIN,
+      domain: DOMAIN,
+      record,
+      l1: this.#l1,
+      l2: this.#l2,
       key: { address: SEQUENCER.address, sign: (digest) => sign(SEQUENCER.secret, digest) },
       clock: { ...systemClock, wallMs: () => this.nowMs },
       random: systemRandom,

@@ -10,8 +10,18 @@ const EVENTS_MAX = 120;
 
 /** How often each event happens. */
 const WEIGHTS: Readonly<Record<Event["kind"], number>> = {
-  ...{ confirm: 14, build: 4, include: 4, read: 2, wait: 2, safe: 4, arrival: 2, outage: 3 },
-  ...{ stranger: 4, thief: 6, owner: 1, restart: 1 },
+  confirm: 14,
+  build: 4,
+  include: 4,
+  read: 2,
+  wait: 2,
+  safe: 4,
+  arrival: 2,
+  outage: 3,
+  stranger: 4,
+  thief: 6,
+  owner: 1,
+  restart: 1,
 };
 const kind = fc.oneof(
   ...Object.entries(WEIGHTS).map(([name, weight]) => ({ weight, arbitrary: fc.constant(name as Event["kind"]) })),

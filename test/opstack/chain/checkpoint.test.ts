@@ -38,7 +38,9 @@ describe("reader checkpoints", () => {
     const expected = { height: 1_200n, block: Header.hash(at(1_200)), state: stateAt(199n) };
     expect(again.checkpoints.newestNotAbove(249n)).toEqual(expected);
     expect(again.checkpoints.newestNotAbove(198n)).toEqual({
-      ...{ height: 1_100n, block: Header.hash(at(1_100)), state: stateAt(99n) },
+      height: 1_100n,
+      block: Header.hash(at(1_100)),
+      state: stateAt(99n),
     });
     expect(again.checkpoints.newestNotAbove(98n)).toBeUndefined();
   });

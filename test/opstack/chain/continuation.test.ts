@@ -33,7 +33,8 @@ describe("CHAIN-5: after a halt, a chain continues from", () => {
 
   it("L1's block if op-node's latest block was never confirmed", async () => {
     expect(await choose(blockId(12n), blockId(19n, "stray"))).toMatchObject({
-      ...{ from: blockId(12n), lost: { first: 13n, last: 20n } },
+      from: blockId(12n),
+      lost: { first: 13n, last: 20n },
     });
   });
 
@@ -44,7 +45,8 @@ describe("CHAIN-5: after a halt, a chain continues from", () => {
 
   it("the block that the owner chooses, unless L1 is past it or it is unknown", async () => {
     expect(await choose(blockId(12n), blockId(20n), 14n)).toMatchObject({
-      ...{ from: blockId(14n), lost: { first: 15n, last: 20n } },
+      from: blockId(14n),
+      lost: { first: 15n, last: 20n },
     });
     await expect(choose(blockId(12n), blockId(20n), 11n)).rejects.toThrow("L1 already has block 12");
     await expect(choose(blockId(12n), blockId(20n), 21n)).rejects.toThrow("neither confirmed nor");

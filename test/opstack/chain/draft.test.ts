@@ -7,7 +7,10 @@ import { blockId, CHAIN, GENESIS, keyOf, OWNER, settingsOf } from "./namespace.t
 
 const keys = [keyOf(1), keyOf(2), keyOf(3)];
 const draft: Draft.Draft = {
-  ...{ chain: CHAIN, present: settingsOf(keys), notes: ["Two blocks are lost."], signature: undefined },
+  chain: CHAIN,
+  present: settingsOf(keys),
+  notes: ["Two blocks are lost."],
+  signature: undefined,
   settings: settingsOf([keyOf(1), keyOf(4)], { serial: 2, signatures: 1, continueFrom: blockId(7n) }),
 };
 

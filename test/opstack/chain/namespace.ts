@@ -53,7 +53,9 @@ export function settingsOf(
   { serial = 1, signatures = 2, continueFrom }: SettingsChanges = {},
 ): Settings.Settings {
   return Settings.parse({
-    ...{ serial, signatures, forks: { granite: 0 } },
+    serial,
+    signatures,
+    forks: { granite: 0 },
     checkers: keys.map(({ publicKey }, index) => ({ name: `checker-${String(index)}`, key: toHex(publicKey) })),
     ...(continueFrom && { continueFrom: { number: Number(continueFrom.number), hash: continueFrom.hash } }),
   });

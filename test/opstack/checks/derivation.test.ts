@@ -17,15 +17,29 @@ const word = (value: bigint | number): string => value.toString(16).padStart(64,
 const rollup = parseRollupConfig({ ...recorded, holocene_time: 0, isthmus_time: 1_000, jovian_time: 2_000 });
 
 const config: SystemConfig = {
-  ...{ batcher: 0xbbn, baseFeeScalar: 1n, blobBaseFeeScalar: 2n, gasLimit: 3n, denominator: 250n, elasticity: 6n },
-  ...{ operatorFeeScalar: 4n, operatorFeeConstant: 5n, minBaseFee: 6n, daFootprintGasScalar: 7n },
+  batcher: 0xbbn,
+  baseFeeScalar: 1n,
+  blobBaseFeeScalar: 2n,
+  gasLimit: 3n,
+  denominator: 250n,
+  elasticity: 6n,
+  operatorFeeScalar: 4n,
+  operatorFeeConstant: 5n,
+  minBaseFee: 6n,
+  daFootprintGasScalar: 7n,
 };
 
 describe("the L1 attributes", () => {
   const hash = toHash(`0x${"cc".repeat(32)}`);
   const l1: L1Block = {
-    ...{ number: 8n, hash, parent: hash, timestamp: 9n, baseFee: 10n, blobBaseFee: 11n },
-    ...{ prevRandao: hash, parentBeaconBlockRoot: hash },
+    number: 8n,
+    hash,
+    parent: hash,
+    timestamp: 9n,
+    baseFee: 10n,
+    blobBaseFee: 11n,
+    prevRandao: hash,
+    parentBeaconBlockRoot: hash,
   };
   const scalars = "0000000100000002";
   const numbers = "000000000000000c00000000000000090000000000000008";

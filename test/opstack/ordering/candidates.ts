@@ -19,7 +19,11 @@ export const terms: Terms = {
   depositors: new Set(),
   l1: {
     origin: { number: 1n, hash: toHash(`0x${"11".repeat(32)}`) },
-    ...{ sequenceNumber: 0n, timestamp: NOW - 20n, baseFee: 0n, blobBaseFee: 0n, config: {} },
+    sequenceNumber: 0n,
+    timestamp: NOW - 20n,
+    baseFee: 0n,
+    blobBaseFee: 0n,
+    config: {},
   },
 };
 
@@ -35,8 +39,15 @@ export function candidate(
   const { ageMs = 2_000, ...rest } = changes;
   const bytes: Hex = `0x02${count.toString(16).padStart(220, "0")}`;
   return {
-    ...{ sender, nonce: BigInt(nonce), bytes, hash: keccakHash(fromHex(bytes)), digest: keccakHash(fromHex(bytes)) },
-    ...{ gasLimit: 21_000n, floorGas: 21_000n, maxFee: 2n * GWEI, value: 0n },
+    sender,
+    nonce: BigInt(nonce),
+    bytes,
+    hash: keccakHash(fromHex(bytes)),
+    digest: keccakHash(fromHex(bytes)),
+    gasLimit: 21_000n,
+    floorGas: 21_000n,
+    maxFee: 2n * GWEI,
+    value: 0n,
     signature: { r: 1n, s: 1n, parity: 0n },
     timestampMs: terms.timestamp * 1_000n - BigInt(ageMs),
     height: 1_000_000n - BigInt(ageMs),
@@ -48,7 +59,12 @@ export const wallet = new Wallet(`0x${"42".repeat(32)}`);
 
 export function signed(changes: TransactionRequest = {}, from = wallet): Promise<string> {
   return from.signTransaction({
-    ...{ type: 2, chainId: CHAIN_ID, nonce: 0, gasLimit: 21_000n, to: wallet.address, value: 1n },
+    type: 2,
+    chainId: CHAIN_ID,
+    nonce: 0,
+    gasLimit: 21_000n,
+    to: wallet.address,
+    value: 1n,
     ...(changes.type === 0 || changes.type === 1
       ? { gasPrice: 2n * GWEI }
       : { maxFeePerGas: 2n * GWEI, maxPriorityFeePerGas: 1n }),

@@ -74,7 +74,11 @@ function open(faults = { left: 0 }): NamespaceReader {
     Promise.resolve(calls.map(() => `0x${sender.slice(2).padStart(64, "0")}`));
   const rpc = { callAll: recover } as RpcClient;
   const reader = new NamespaceReader({
-    ...{ client, namespace: NamespaceId(CHAIN_ID), rpc, clock, logger: silentLogger },
+    client,
+    namespace: NamespaceId(CHAIN_ID),
+    rpc,
+    clock,
+    logger: silentLogger,
   });
   readers.push(reader);
   return reader;

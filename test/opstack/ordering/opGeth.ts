@@ -116,9 +116,17 @@ export class OpGethDouble implements RpcClient {
     return {
       parentBeaconBlockRoot: word("00"),
       executionPayload: {
-        ...{ parentHash: PARENT, blockHash, blockNumber: "0x7", timestamp: quantity(NOW), prevRandao: word("22") },
-        ...{ gasLimit: "0x1c9c380", gasUsed: quantity(gasUsed), baseFeePerGas: quantity(GWEI) },
-        ...{ feeRecipient: `0x${"42".repeat(20)}`, extraData: "0x", transactions },
+        parentHash: PARENT,
+        blockHash,
+        blockNumber: "0x7",
+        timestamp: quantity(NOW),
+        prevRandao: word("22"),
+        gasLimit: "0x1c9c380",
+        gasUsed: quantity(gasUsed),
+        baseFeePerGas: quantity(GWEI),
+        feeRecipient: `0x${"42".repeat(20)}`,
+        extraData: "0x",
+        transactions,
       },
     };
   }

@@ -55,8 +55,13 @@ describe("ORDER-1: transaction eligibility", () => {
       const expected = Transaction.from(raw);
       const found = readUserTransaction(fromHex(raw), CHAIN_ID);
       expect(found).toMatchObject({
-        ...{ hash: expected.hash, digest: expected.unsignedHash, bytes: raw, nonce: BigInt(expected.nonce) },
-        ...{ gasLimit: expected.gasLimit, value: expected.value, maxFee: 2n * GWEI },
+        hash: expected.hash,
+        digest: expected.unsignedHash,
+        bytes: raw,
+        nonce: BigInt(expected.nonce),
+        gasLimit: expected.gasLimit,
+        value: expected.value,
+        maxFee: 2n * GWEI,
         signature: {
           r: BigInt(expected.signature!.r),
           s: BigInt(expected.signature!.s),
@@ -200,7 +205,10 @@ function questionOf(
   return {
     terms: { ...terms, gasUsed: terms.gasUsed + 21_000n * BigInt(taken.length) },
     transactions: taken.map(({ bytes }) => bytes),
-    ...{ mayBeEmpty: false, candidates, readToMs: terms.timestamp * 1_000n, accounts },
+    mayBeEmpty: false,
+    candidates,
+    readToMs: terms.timestamp * 1_000n,
+    accounts,
     ...changes,
   };
 }

@@ -66,7 +66,10 @@ async function someTransaction(): Promise<Uint8Array> {
   const price = { gasPrice: 20n * GWEI };
   const fees = kind % 3 === 2 ? { maxFeePerGas: 20n * GWEI, maxPriorityFeePerGas: 1n } : price;
   const raw = await from.signTransaction({
-    ...{ type: kind % 3, chainId: kind === 2 ? 1 : CHAIN, nonce, ...fees },
+    type: kind % 3,
+    chainId: kind === 2 ? 1 : CHAIN,
+    nonce,
+    ...fees,
     value: kind === 3 ? parseEther("900000") : 1n,
     gasLimit: kind === 4 ? 15_000_000 : kind === 5 ? 2_000_000 + below(2_000_000) : 60_000,
     to: kind === 5 ? null : users[below(users.length)]!.address,
@@ -84,7 +87,10 @@ function wanted(number: number, timestamp: number): object {
   l1.fixed(new Uint8Array(24), 24).u64(30n * GWEI);
   l1.fixed(new Uint8Array(24), 24).u64(1n).fixed(fromHex(L1_HASH), 32).fixed(new Uint8Array(32), 32);
   return {
-    ...{ timestamp: toQuantity(timestamp), prevRandao: L1_HASH, gasLimit: toQuantity(30_000_000), withdrawals: [] },
+    timestamp: toQuantity(timestamp),
+    prevRandao: L1_HASH,
+    gasLimit: toQuantity(30_000_000),
+    withdrawals: [],
     suggestedFeeRecipient: "0x4200000000000000000000000000000000000011",
     parentBeaconBlockRoot: `0x${"00".repeat(32)}`,
     transactions: [attributesDeposit(L1_HASH, BigInt(number), l1.finish())],
@@ -99,8 +105,17 @@ async function run(): Promise<object> {
   const dataDir = join(layout.dataDir, "chain");
   mkdirSync(dataDir, { recursive: true });
   const set = createNodeSet({
-    ...{ name: "fuzz", isSequencer: true, ports: { rpc, engine, p2p, node, sidecar, peers }, binaries, processes },
-    ...{ dataDir, logs: layout.logs, chainId: CHAIN, l1Url: "http://127.0.0.1:1", l1Depth: 1, hasSidecar: false },
+    name: "fuzz",
+    isSequencer: true,
+    ports: { rpc, engine, p2p, node, sidecar, peers },
+    binaries,
+    processes,
+    dataDir,
+    logs: layout.logs,
+    chainId: CHAIN,
+    l1Url: "http://127.0.0.1:1",
+    l1Depth: 1,
+    hasSidecar: false,
     peers: () => [],
   });
   const begin = Math.floor(Date.now() / 1_000) - 2 * blocks;

@@ -42,8 +42,13 @@ async function startOrdering({ chain, processes, layout, network }: Stage, set: 
   const rpc = createRpc({ url: `http://127.0.0.1:${String(port)}` });
   const configFile = join(layout.dataDir, set.name, "order.json");
   const config = {
-    ...{ network: layout.networkFile, gethUrl: set.rpcUrl, port, enginePort, logLevel: "debug" },
-    ...{ engineUrl: set.engineUrl, engineJwtFile: set.jwtFile },
+    network: layout.networkFile,
+    gethUrl: set.rpcUrl,
+    port,
+    enginePort,
+    logLevel: "debug",
+    engineUrl: set.engineUrl,
+    engineJwtFile: set.jwtFile,
     ...(lease !== undefined && {
       leaseId: String(lease.id),
       leaseKeyFile: join(layout.dataDir, set.name, "lease.key"),

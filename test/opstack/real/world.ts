@@ -65,7 +65,11 @@ export async function raiseWorld(
   const { processes, layout } = base;
   const network = await bringUp({
     options: { blocks: 1, json: true, chaos: false, validators: VALIDATORS, dataDir: undefined, timeoutSeconds: 0 },
-    ...{ layout, processes, progress, epochLength: SHORT_EPOCH_BLOCKS, isRelayed: false },
+    layout,
+    processes,
+    progress,
+    epochLength: SHORT_EPOCH_BLOCKS,
+    isRelayed: false,
     signal: new AbortController().signal,
     leasedNamespaces: CHAIN_IDS.map((id) => NamespaceId(BigInt(id))),
   });
@@ -123,7 +127,9 @@ export async function openStage(world: World, chainId: number, changes: Partial<
       stage.traffic.take(block);
     }),
     traffic: startTraffic({
-      ...{ accounts: chain.accounts.slice(0, USERS), chainId, restMs: REST_MS },
+      accounts: chain.accounts.slice(0, USERS),
+      chainId,
+      restMs: REST_MS,
       targets: () => stage.targets.map(({ rpc }) => rpc),
     }),
     end: async () => {

@@ -38,8 +38,16 @@ test("blocks that did not fit in the buffer are read again when op-node needs th
   const nothing = (): undefined => undefined;
   const feeder = new Feeder(
     {
-      ...{ confirmed, judge, opNode, clock, signal, problems: new Problems(silentLogger, clock) },
-      ...{ isOwn: () => false, halt: nothing, halted: nothing, posted: nothing },
+      confirmed,
+      judge,
+      opNode,
+      clock,
+      signal,
+      problems: new Problems(silentLogger, clock),
+      isOwn: () => false,
+      halt: nothing,
+      halted: nothing,
+      posted: nothing,
     },
     await opNode.status(),
     0n,

@@ -18,8 +18,13 @@ const hexOf = (value: bigint): Hex => `0x${value.toString(16)}`;
 /** A block as op-node would offer it. Its hash covers everything that is in it. */
 export function payloadOf(number: bigint, parent: Hash, { transactions, timestamp }: Contents): Payload {
   const payload = {
-    ...{ parentHash: parent, feeRecipient: "0x4200000000000000000000000000000000000011", prevRandao: ZERO },
-    ...{ blockNumber: hexOf(number), timestamp: hexOf(timestamp), gasLimit: "0x1c9c380", extraData: "0x" },
+    parentHash: parent,
+    feeRecipient: "0x4200000000000000000000000000000000000011",
+    prevRandao: ZERO,
+    blockNumber: hexOf(number),
+    timestamp: hexOf(timestamp),
+    gasLimit: "0x1c9c380",
+    extraData: "0x",
     transactions: ["0x7e", ...transactions],
   };
   const blockHash = keccakHash(new TextEncoder().encode(JSON.stringify(payload)));

@@ -25,7 +25,11 @@ it("parses Sentinel URLs with both passwords, and rejects other URLs", () => {
       { host: "::1", port: 26_379 },
       { host: "b", port: 26_379 },
     ],
-    ...{ name: "jobs", username: "me", password: "p@ss", sentinelPassword: "s s", enableTLSForSentinelMode: true },
+    name: "jobs",
+    username: "me",
+    password: "p@ss",
+    sentinelPassword: "s s",
+    enableTLSForSentinelMode: true,
   });
   expect(parseSentinelUrl("redis+sentinel://a/jobs")).toMatchObject({ username: undefined, password: undefined });
   for (const wrong of [

@@ -65,7 +65,11 @@ describe("HOUSE-10: L1's state is proven to a client that cannot catch up with c
 
 describe("FORK-3: the evidence of a freeze on another chain", () => {
   const chain = new TestChain({
-    ...{ chainId: 1n, stakeTable: `0x${"00".repeat(20)}`, salt: ZERO_HASH, epochLength: 10n, l1Number: () => 1n },
+    chainId: 1n,
+    stakeTable: `0x${"00".repeat(20)}`,
+    salt: ZERO_HASH,
+    epochLength: 10n,
+    l1Number: () => 1n,
     signers: { committee: 2n, secretKeys: [new Uint8Array(32).fill(1)] },
   });
   chain.grow(1);
@@ -108,13 +112,22 @@ describe("FORK-3: the evidence of a freeze on another chain", () => {
 
 describe("the relayer's daily cost", () => {
   const slot = (signedAtMs: number): SlotRecord => ({
-    ...{ kind: "slot", revision: 0, nonce: signedAtMs, status: "finalized", consumedAt: null },
+    kind: "slot",
+    revision: 0,
+    nonce: signedAtMs,
+    status: "finalized",
+    consumedAt: null,
     attempts: [
       { hash: ZERO_HASH, raw: "0x", fees: { maxFeePerGas: 0n, maxPriorityFeePerGas: 0n }, intentId: null, signedAtMs },
     ],
     mined: {
-      ...{ hash: ZERO_HASH, blockNumber: 1, blockHash: ZERO_HASH, succeeded: true },
-      ...{ gasUsed: 10n, feePerGas: 3n, l1Fee: 5n },
+      hash: ZERO_HASH,
+      blockNumber: 1,
+      blockHash: ZERO_HASH,
+      succeeded: true,
+      gasUsed: 10n,
+      feePerGas: 3n,
+      l1Fee: 5n,
     },
   });
   const now = 2 * DAY * 1_000;

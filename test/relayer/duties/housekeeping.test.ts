@@ -12,8 +12,12 @@ import { saltOf, TestChain } from "../support/chain.ts";
 
 const DAY = 86_400n;
 const CLIENT = {
-  ...{ height: Height(3n), epoch: Epoch(1n), committee: CommitteeId(1n) },
-  ...{ trustedUntil: 100n * DAY, freshAt: 0n, frozen: false },
+  height: Height(3n),
+  epoch: Epoch(1n),
+  committee: CommitteeId(1n),
+  trustedUntil: 100n * DAY,
+  freshAt: 0n,
+  frozen: false,
 };
 
 describe("housekeeping decisions", () => {
@@ -34,12 +38,18 @@ describe("housekeeping decisions", () => {
   ])("HOUSE-3: %s of the weight was slashed", (_title, slashed, expected) => {
     const weights = [2n, 1n, 1n, 5n];
     const members = weights.map((weight, index) => ({
-      ...{ validator: ValidatorId(BigInt(index + 1)), weight, key: new Uint8Array(96) },
-      ...{ transportKey: new Uint8Array(32), address: "" },
+      validator: ValidatorId(BigInt(index + 1)),
+      weight,
+      key: new Uint8Array(96),
+      transportKey: new Uint8Array(32),
+      address: "",
     }));
     const committee: Committee = {
-      ...{ id: CommitteeId(1n), members, randomness: ZERO_HASH },
-      ...{ createdNumber: 1n, createdAt: 1n },
+      id: CommitteeId(1n),
+      members,
+      randomness: ZERO_HASH,
+      createdNumber: 1n,
+      createdAt: 1n,
     };
     expect(isThirdSlashed(committee, new Set(slashed.map(ValidatorId)))).toBe(expected);
   });
@@ -57,14 +67,20 @@ describe("housekeeping decisions", () => {
 
 describe("HOUSE-6: an outage is recorded", () => {
   const chain = new TestChain({
-    ...{ chainId: 1n, stakeTable: `0x${"00".repeat(20)}`, salt: saltOf("x"), epochLength: 10n },
+    chainId: 1n,
+    stakeTable: `0x${"00".repeat(20)}`,
+    salt: saltOf("x"),
+    epochLength: 10n,
     signers: { committee: 1n, secretKeys: [new Uint8Array(32).fill(1)] },
     l1Number: () => 1_000n,
   });
   chain.grow(3);
   const latest = expectPresent(chain.newest(), "a block").header;
   const signs: OutageInputs = {
-    ...{ client: CLIENT, latest, finalizedHeight: 3n, recordedUpTo: 0n },
+    client: CLIENT,
+    latest,
+    finalizedHeight: 3n,
+    recordedUpTo: 0n,
     head: { number: 1_001n, time: DAY, gasLimit: 0n },
   };
 

@@ -19,7 +19,10 @@ const key = nobleBls.publicKey(secretKey);
 const domain = { chainId: 1n, stakeTable: book.stakeTable, salt: saltOf("x") };
 const NO_SIGNATURE = new Uint8Array(96).fill(0xff);
 const committee = {
-  ...{ id: CommitteeId(1n), randomness: ZERO_HASH, createdNumber: 1n, createdAt: 1n },
+  id: CommitteeId(1n),
+  randomness: ZERO_HASH,
+  createdNumber: 1n,
+  createdAt: 1n,
   members: [{ validator: ValidatorId(1n), key, weight: 100n, transportKey: new Uint8Array(32), address: "" }],
 };
 

@@ -45,7 +45,12 @@ describe("a key in AWS KMS", () => {
   });
 
   const options = (over: Partial<KmsOptions> = {}): KmsOptions => ({
-    ...{ keyId: KEY_ID, region: REGION, endpoint: kms.url, account: undefined, timeoutMs: 5_000, attempts: 1 },
+    keyId: KEY_ID,
+    region: REGION,
+    endpoint: kms.url,
+    account: undefined,
+    timeoutMs: 5_000,
+    attempts: 1,
     ...over,
   });
 

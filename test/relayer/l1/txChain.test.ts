@@ -8,8 +8,12 @@ import { connectTo, FakeL1, type Behaviour, type Reply } from "../../l1/fakeL1.t
 const KEY = `0x${"aa".repeat(20)}`;
 const transaction = toHash(`0x${"11".repeat(32)}`);
 const receipt = {
-  ...{ transactionHash: transaction, blockNumber: "0x5", blockHash: `0x${"22".repeat(32)}` },
-  ...{ status: "0x1", gasUsed: "0x5208", effectiveGasPrice: "0x7" },
+  transactionHash: transaction,
+  blockNumber: "0x5",
+  blockHash: `0x${"22".repeat(32)}`,
+  status: "0x1",
+  gasUsed: "0x5208",
+  effectiveGasPrice: "0x7",
 };
 const INDEXING = { error: { code: -32000, message: "transaction indexing is in progress" } };
 const CALL = { from: KEY, to: KEY, data: "0x" };

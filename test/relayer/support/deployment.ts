@@ -138,7 +138,10 @@ function operate(
   const deployer = new NonceManager(new Wallet(FIRST_KEY, anvil.provider));
   const stakeTable = stakeTableAt(book.stakeTable, deployer);
   return {
-    ...{ book, deployer, stakeTable, validators },
+    book,
+    deployer,
+    stakeTable,
+    validators,
     register: async () => {
       const secretKey = new Uint8Array(32).fill(validators.length + 1);
       const key = nobleBls.publicKey(secretKey);
@@ -170,8 +173,11 @@ export async function firstCommittee(
   const { createdBlock } = await stakeTable.committee(1n);
   const block = await stakeTable.runner?.provider?.getBlock(createdBlock);
   const members = validators.map(({ id, key }) => ({
-    ...{ validator: ValidatorId(id), key, weight: 65_535n },
-    ...{ transportKey: new Uint8Array(), address: "" },
+    validator: ValidatorId(id),
+    key,
+    weight: 65_535n,
+    transportKey: new Uint8Array(),
+    address: "",
   }));
   return { createdAt: BigInt(block?.timestamp ?? 0), members };
 }

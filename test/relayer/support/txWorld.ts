@@ -71,8 +71,13 @@ export async function createTxWorld(urls: readonly string[] = []): Promise<TxWor
   const clock = manualClock(Date.now());
   const endpoints = urls.length === 0 ? [anvil.url] : urls;
   const client = createL1Client({
-    ...{ urls: endpoints, chainId: BigInt(CHAIN_ID), finality: { kind: "tag" }, timeoutMs: 2_000, agreement: true },
-    ...{ clock: systemClock, logger: silentLogger },
+    urls: endpoints,
+    chainId: BigInt(CHAIN_ID),
+    finality: { kind: "tag" },
+    timeoutMs: 2_000,
+    agreement: true,
+    clock: systemClock,
+    logger: silentLogger,
   });
   const chain = new TxChain(client);
   const events: string[] = [];

@@ -310,8 +310,13 @@ class Campaign {
     const isGrouped = this.#chance(0.3);
     return {
       id: intentId(CHAIN_ID, label, ACCOUNT, data),
-      ...{ label, to: ACCOUNT, data, gasMax: 1n << 24n },
-      ...{ group: isGrouped ? "client" : "", rank: BigInt(index), priority: index % 3 },
+      label,
+      to: ACCOUNT,
+      data,
+      gasMax: 1n << 24n,
+      group: isGrouped ? "client" : "",
+      rank: BigInt(index),
+      priority: index % 3,
       urgentAtMs: this.#chance(0.5) ? 0 : Number.MAX_SAFE_INTEGER,
     };
   }

@@ -113,8 +113,11 @@ describe("the outbox", () => {
 
   it("OUT-4: when stores diverge, a nonce keeps every transaction from both", async () => {
     const attempt = (name: string) => ({
-      ...{ hash: hashOf(name), raw: "0x02", fees: { maxFeePerGas: 2n, maxPriorityFeePerGas: 1n } },
-      ...{ intentId: null, signedAtMs: 1 },
+      hash: hashOf(name),
+      raw: "0x02",
+      fees: { maxFeePerGas: 2n, maxPriorityFeePerGas: 1n },
+      intentId: null,
+      signedAtMs: 1,
     });
     const [shared, own] = [memoryStore(), memoryStore()];
     await (await Outbox.open([shared])).commit([slotRecord(7, { attempts: [attempt("theirs")] })]);
