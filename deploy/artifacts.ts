@@ -4,8 +4,8 @@ import { fileURLToPath } from "node:url";
 import type { InterfaceAbi } from "ethers";
 import { z } from "zod";
 
-import { hexData, places } from "../src/l1/contractCode.ts";
 import type { ContractName } from "../src/l1/contracts.ts";
+import { hexData, places } from "../src/l1/deployment/contractCode.ts";
 
 /** Reads Hardhat's local build output and the compiler input that produced it. */
 

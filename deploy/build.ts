@@ -8,8 +8,8 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import type { Compiled } from "../src/l1/contractCode.ts";
 import { compiledPath, CONTRACTS } from "../src/l1/contracts.ts";
+import type { Compiled } from "../src/l1/deployment/contractCode.ts";
 import { readArtifact, readImmutableNames } from "./artifacts.ts";
 import { hashSources, SOURCES_FILE } from "./compiled.ts";
 

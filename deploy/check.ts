@@ -1,10 +1,10 @@
 import type { Provider } from "ethers";
 
 import { fromHex, toHex } from "../src/codec/hex.ts";
-import type { AddressBook, RemoteBook } from "../src/l1/addressBook.ts";
-import { readCompiled, type Compiled } from "../src/l1/contractCode.ts";
 import type { ContractName } from "../src/l1/contracts.ts";
-import { findCreations, type Creation } from "../src/l1/creations.ts";
+import type { AddressBook, RemoteBook } from "../src/l1/deployment/addressBook.ts";
+import { readCompiled, type Compiled } from "../src/l1/deployment/contractCode.ts";
+import { findCreations, type Creation } from "../src/l1/deployment/creations.ts";
 import * as Domain from "../src/protocol/Domain.ts";
 import * as Genesis from "../src/protocol/Genesis.ts";
 import { creationCode } from "./compiled.ts";

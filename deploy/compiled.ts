@@ -8,7 +8,7 @@ import { concat, Interface } from "ethers";
 import { z } from "zod";
 
 import type { Hex } from "../src/codec/hex.ts";
-import { hexData, type Compiled } from "../src/l1/contractCode.ts";
+import { hexData, type Compiled } from "../src/l1/deployment/contractCode.ts";
 
 /** Returns the data of a contract's creation transaction. */
 export function creationCode({ abi, bytecode }: Pick<Compiled, "abi" | "bytecode">, args: readonly unknown[]): Hex {

@@ -1,8 +1,8 @@
 import { getCreateAddress } from "ethers";
 
 import { fromHex, toHex, type Hex } from "../src/codec/hex.ts";
-import type { AddressBook, RemoteBook } from "../src/l1/addressBook.ts";
 import type { ContractName } from "../src/l1/contracts.ts";
+import type { AddressBook, RemoteBook } from "../src/l1/deployment/addressBook.ts";
 import type * as ClusterConfig from "../src/protocol/ClusterConfig.ts";
 import * as Genesis from "../src/protocol/Genesis.ts";
 import type { Parameters } from "./parameters.ts";

@@ -1,6 +1,6 @@
 import { concat, dataLength, toBeHex, type Provider } from "ethers";
 
-import { readCompiled } from "../src/l1/contractCode.ts";
+import { readCompiled } from "../src/l1/deployment/contractCode.ts";
 import { creationCode } from "./compiled.ts";
 import type { Construction } from "./constructions.ts";
 

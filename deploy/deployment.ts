@@ -3,12 +3,12 @@ import { existsSync, readFileSync } from "node:fs";
 import { formatEther, id, isError, type Signer } from "ethers";
 import { z } from "zod";
 
-import type { AddressBook, RemoteBook } from "../src/l1/addressBook.ts";
-import { readCompiled } from "../src/l1/contractCode.ts";
-import { developmentTokenAt } from "../src/l1/contracts.ts";
 import type { Hex } from "../src/codec/hex.ts";
-import type { L1Client } from "../src/l1/l1Client.ts";
-import { awaitReceipt } from "../src/l1/receipt.ts";
+import { developmentTokenAt } from "../src/l1/contracts.ts";
+import type { AddressBook, RemoteBook } from "../src/l1/deployment/addressBook.ts";
+import { readCompiled } from "../src/l1/deployment/contractCode.ts";
+import type { L1Client } from "../src/l1/rpc/l1Client.ts";
+import { awaitReceipt } from "../src/l1/rpc/receipt.ts";
 import { sleep, systemClock } from "../src/runtime/clock.ts";
 import { writeFileDurably } from "../src/storage/durableFile.ts";
 import { creationCode } from "./compiled.ts";

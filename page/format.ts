@@ -1,4 +1,4 @@
-import { WAD } from "../src/l1/stakeRules.ts";
+import { WAD } from "../src/l1/staking/stakeRules.ts";
 import { span } from "../src/runtime/span.ts";
 
 /** Formats numbers, times and amounts for display. */

@@ -1,10 +1,10 @@
-import type { Gap } from "../src/l1/pastEvents.ts";
-import type { Terms, Validator } from "../src/l1/staking.ts";
+import type { Gap } from "../src/l1/rpc/pastEvents.ts";
+import { isOpen } from "../src/l1/staking/stakeRules.ts";
+import type { Terms, Validator } from "../src/l1/staking/staking.ts";
 import { connection } from "./connection.ts";
 import { useQuery, type Query } from "./store.ts";
-import { isOpen } from "../src/l1/stakeRules.ts";
 
-export { cut, dueOf, fullPenaltyFrom, highestPenalty, isOpen } from "../src/l1/stakeRules.ts";
+export { cut, dueOf, fullPenaltyFrom, highestPenalty, isOpen } from "../src/l1/staking/stakeRules.ts";
 
 const REFRESH_MS = 30_000;
 const NAMES_MS = 60_000;

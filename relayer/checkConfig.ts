@@ -1,4 +1,4 @@
-import { readAddressBook } from "../src/l1/addressBook.ts";
+import { readAddressBook } from "../src/l1/deployment/addressBook.ts";
 import type { Clock } from "../src/runtime/clock.ts";
 import { messageOf } from "../src/runtime/errors.ts";
 import { silentLogger } from "../src/runtime/logger.ts";

@@ -1,5 +1,3 @@
-import type { FinalityRule } from "../src/l1/l1Client.ts";
-import { ENDPOINTS_MAX } from "../src/l1/endpoints.ts";
 import {
   FieldError,
   readConfig,
@@ -9,6 +7,8 @@ import {
   type Values,
 } from "../src/config/configTable.ts";
 import { flag, httpUrl, httpUrls, integer, oneOf, optional, port, text } from "../src/config/fieldParsers.ts";
+import { ENDPOINTS_MAX } from "../src/l1/rpc/endpoints.ts";
+import type { FinalityRule } from "../src/l1/rpc/l1Client.ts";
 import { parseSentinelUrl } from "./backends/redisUrl.ts";
 
 const GWEI = 1_000_000_000n;

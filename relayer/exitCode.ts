@@ -1,6 +1,6 @@
 import { ConfigError, EXIT_CONFIG } from "../src/config/configTable.ts";
-import { AddressBookError } from "../src/l1/addressBook.ts";
-import { L1DataError, L1UnavailableError, L1WrongChainError } from "../src/l1/l1Errors.ts";
+import { AddressBookError } from "../src/l1/deployment/addressBook.ts";
+import { L1DataError, L1UnavailableError, L1WrongChainError } from "../src/l1/rpc/l1Errors.ts";
 import { codeOf, toError } from "../src/runtime/errors.ts";
 import { mayPass } from "../src/runtime/mayPass.ts";
 import { SecretFileError } from "../src/runtime/secretFile.ts";

@@ -1,7 +1,7 @@
 import { accessSync, constants, mkdirSync } from "node:fs";
 
 import { ConfigError } from "../src/config/configTable.ts";
-import { checkContracts } from "../src/l1/contractCheck.ts";
+import { checkContracts } from "../src/l1/deployment/contractCheck.ts";
 import { systemClock } from "../src/runtime/clock.ts";
 import { codeOf, messageOf } from "../src/runtime/errors.ts";
 import type { Logger } from "../src/runtime/logger.ts";

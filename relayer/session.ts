@@ -1,14 +1,14 @@
-import { L1UnavailableError } from "../src/l1/l1Errors.ts";
+import { L1UnavailableError } from "../src/l1/rpc/l1Errors.ts";
 import type { Clock } from "../src/runtime/clock.ts";
 import type { Logger } from "../src/runtime/logger.ts";
+import type { Ports } from "./assemble.ts";
 import type { QueueBackend } from "./backends/backend.ts";
 import type { Failures } from "./failures.ts";
-import type { Wakeup } from "./wakeup.ts";
-import type { Ports } from "./assemble.ts";
 import { FenceLostError, localLock, takeRedisLock, type KeyLock } from "./tx/keyLock.ts";
 import type { LevelStore } from "./tx/levelStore.ts";
 import { Outbox, OutboxBrokenError } from "./tx/outbox.ts";
 import { TxManager, type TxLimits, type TxObserver } from "./tx/txManager.ts";
+import type { Wakeup } from "./wakeup.ts";
 
 const SENDING = "sending transactions";
 const BROADCASTING = "broadcasting";

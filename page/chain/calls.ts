@@ -1,10 +1,10 @@
 import { getAddress, isCallException, Signature, TypedDataEncoder, type TransactionResponse } from "ethers";
 
-import { allowanceOf, approvalOf, permitFor, type Spending } from "../../src/l1/allowance.ts";
 import { checksumOf, type Checksum } from "../../src/l1/checksum.ts";
-import { ForeignContractsError, requireGenuineContracts, type GenuineCode } from "../../src/l1/genuineContracts.ts";
-import { SLIPPAGE } from "../../src/l1/stakeRules.ts";
-import { sharesFor } from "../../src/l1/staking.ts";
+import { ForeignContractsError, requireGenuineContracts, type GenuineCode } from "../../src/l1/deployment/genuineContracts.ts";
+import { allowanceOf, approvalOf, permitFor, type Spending } from "../../src/l1/staking/allowance.ts";
+import { SLIPPAGE } from "../../src/l1/staking/stakeRules.ts";
+import { sharesFor } from "../../src/l1/staking/staking.ts";
 import { sleep, systemClock } from "../../src/runtime/clock.ts";
 import { stakeTableAbi } from "./contracts.ts";
 import type { Session } from "./session.ts";

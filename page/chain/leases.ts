@@ -1,9 +1,9 @@
 import { Contract } from "ethers";
 
-import { atOneBlock } from "../../src/l1/atOneBlock.ts";
-import { numbersFrom } from "../../src/l1/holdings.ts";
-import { DROPPED, readPastEvents, type Gap } from "../../src/l1/pastEvents.ts";
-import { mapInBatches } from "../../src/l1/ranges.ts";
+import { atOneBlock } from "../../src/l1/rpc/atOneBlock.ts";
+import { DROPPED, readPastEvents, type Gap } from "../../src/l1/rpc/pastEvents.ts";
+import { mapInBatches } from "../../src/l1/rpc/ranges.ts";
+import { numbersFrom } from "../../src/l1/staking/holdings.ts";
 import { leasesAbi } from "./contracts.ts";
 import type { Session } from "./session.ts";
 

@@ -6,8 +6,8 @@ import {
   ForeignContractsError,
   requireGenuineContracts,
   type GenuineCode,
-} from "../../src/l1/genuineContracts.ts";
-import { staking } from "../../src/l1/staking.ts";
+} from "../../src/l1/deployment/genuineContracts.ts";
+import { staking } from "../../src/l1/staking/staking.ts";
 import { EndpointsError, ProblemError } from "../../src/sdk/errors.ts";
 import { createWasmBls } from "./blsWasm.ts";
 import { calls, RefusedError } from "./calls.ts";

@@ -1,6 +1,6 @@
 import type { JSX } from "preact";
 
-import type { Gap } from "../../src/l1/pastEvents.ts";
+import type { Gap } from "../../src/l1/rpc/pastEvents.ts";
 
 interface MissingProps {
   /** The start of the sentence, such as "Rewards are unknown". */

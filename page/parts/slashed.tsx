@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 
+import type { Terms, Validator } from "../../src/l1/staking/staking.ts";
 import { settle } from "../actions.ts";
-import type { Terms, Validator } from "../../src/l1/staking.ts";
 import { date, loss, penalty, span, stakeValue, time } from "../format.ts";
 import { cut, nameOf } from "../stakes.ts";
 import { useNow, useStore } from "../store.ts";

@@ -1,8 +1,8 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 
+import type { Terms, Validator } from "../../src/l1/staking/staking.ts";
 import { delegate, revokeApproval } from "../actions.ts";
-import type { Terms, Validator } from "../../src/l1/staking.ts";
 import { connection } from "../connection.ts";
 import { date, exactly, loss, number, penalty, percent, readAmount, share, span, time, tokens } from "../format.ts";
 import { Action } from "../parts/action.tsx";

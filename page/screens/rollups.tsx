@@ -1,11 +1,11 @@
 import type { JSX } from "preact";
 
-import type { Gap } from "../../src/l1/pastEvents.ts";
+import type { Gap } from "../../src/l1/rpc/pastEvents.ts";
+import { partOf, rollupsIn, timeOf, useBlockFeed } from "../blockFeed.ts";
 import type { Summary } from "../chain/explorer.ts";
 import type { Lease } from "../chain/leases.ts";
 import { connection } from "../connection.ts";
 import { bytes, date, number } from "../format.ts";
-import { partOf, rollupsIn, timeOf, useBlockFeed } from "../blockFeed.ts";
 import { EmptyState, Crumb, Facts, Head, Loaded, Section, Source } from "../parts/basics.tsx";
 import { BlocksTable } from "../parts/blocksTable.tsx";
 import { Missing } from "../parts/gap.tsx";

@@ -1,10 +1,10 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 
-import { transfer, unstake, withdraw } from "../actions.ts";
 import type { Checksum } from "../../src/l1/checksum.ts";
-import type { Due } from "../../src/l1/stakeRules.ts";
-import type { Delegation, Holdings, Ticket, Validator } from "../../src/l1/staking.ts";
+import type { Due } from "../../src/l1/staking/stakeRules.ts";
+import type { Delegation, Holdings, Ticket, Validator } from "../../src/l1/staking/staking.ts";
+import { transfer, unstake, withdraw } from "../actions.ts";
 import { connection } from "../connection.ts";
 import {
   countdown,

@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 
-import type { Validator } from "../../src/l1/staking.ts";
-import type { ValidatorEvent } from "../../src/l1/validatorRecord.ts";
+import type { Validator } from "../../src/l1/staking/staking.ts";
+import type { ValidatorEvent } from "../../src/l1/staking/validatorRecord.ts";
 import { connection } from "../connection.ts";
 import { date, penalty, percent, share, span, time, tokens } from "../format.ts";
 import { Facts, Hash, Head, Icon, Loaded, Section, Source } from "../parts/basics.tsx";

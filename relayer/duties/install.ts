@@ -1,4 +1,4 @@
-import { installArguments, type KeyFile } from "../../src/l1/installation.ts";
+import { installArguments, type KeyFile } from "../../src/l1/lightClient/installation.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import type { CommitteeId } from "../../src/protocol/scalars.ts";
 import { encodeCall } from "../l1/encode.ts";

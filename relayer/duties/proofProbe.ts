@@ -1,4 +1,4 @@
-import type { L1Request } from "../../src/l1/storageProof.ts";
+import type { L1Request } from "../../src/l1/lightClient/storageProof.ts";
 import { messageOf } from "../../src/runtime/errors.ts";
 import type { ClientDuty } from "./duty.ts";
 

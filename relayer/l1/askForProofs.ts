@@ -1,7 +1,7 @@
-import { agreedValue } from "../../src/l1/agreement.ts";
-import type { L1Client } from "../../src/l1/l1Client.ts";
-import { L1UnavailableError } from "../../src/l1/l1Errors.ts";
-import type { L1Request } from "../../src/l1/storageProof.ts";
+import type { L1Request } from "../../src/l1/lightClient/storageProof.ts";
+import { agreedValue } from "../../src/l1/rpc/agreement.ts";
+import type { L1Client } from "../../src/l1/rpc/l1Client.ts";
+import { L1UnavailableError } from "../../src/l1/rpc/l1Errors.ts";
 
 /**
  * Requests proofs from L1. The endpoints' responses need not match, because clients encode the same proof in different

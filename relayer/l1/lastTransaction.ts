@@ -1,10 +1,10 @@
 import * as z from "zod";
 
 import type { Hash } from "../../src/crypto/hash.ts";
-import type { AddressBook } from "../../src/l1/addressBook.ts";
 import { contractInterface } from "../../src/l1/contracts.ts";
-import { unlessDropped } from "../../src/l1/history.ts";
-import type { L1Client } from "../../src/l1/l1Client.ts";
+import type { AddressBook } from "../../src/l1/deployment/addressBook.ts";
+import { unlessDropped } from "../../src/l1/rpc/history.ts";
+import type { L1Client } from "../../src/l1/rpc/l1Client.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 
 const transactionSchema = z.looseObject({ input: z.string(), to: z.string().nullable() });

@@ -1,7 +1,7 @@
 import { PROOF_LENGTH_MAX } from "../../src/crypto/merkle.ts";
-import type { AddressBook } from "../../src/l1/addressBook.ts";
 import { contractInterface, lightClientAt } from "../../src/l1/contracts.ts";
-import type { L1Client } from "../../src/l1/l1Client.ts";
+import type { AddressBook } from "../../src/l1/deployment/addressBook.ts";
+import type { L1Client } from "../../src/l1/rpc/l1Client.ts";
 import { CommitteeId } from "../../src/protocol/scalars.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import { lastTransaction } from "./lastTransaction.ts";

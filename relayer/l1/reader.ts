@@ -1,9 +1,9 @@
 import type { Provider } from "ethers";
 
-import type { AddressBook } from "../../src/l1/addressBook.ts";
-import { leasesAt, lightClientAt, outagesAt, stakeTableAt, type L1LightClient } from "../../src/l1/contracts.ts";
-import { readKeyFiles, type KeyFile } from "../../src/l1/installation.ts";
 import type { Hash } from "../../src/crypto/hash.ts";
+import { leasesAt, lightClientAt, outagesAt, stakeTableAt, type L1LightClient } from "../../src/l1/contracts.ts";
+import type { AddressBook } from "../../src/l1/deployment/addressBook.ts";
+import { readKeyFiles, type KeyFile } from "../../src/l1/lightClient/installation.ts";
 import type { Standing } from "../../src/lightclient/adoption.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import type { Resume } from "../../src/protocol/Resume.ts";

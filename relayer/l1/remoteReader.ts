@@ -1,9 +1,9 @@
-import type { RemoteBook } from "../../src/l1/addressBook.ts";
-import { contractInterface, lightClientAt, remoteLightClientAt } from "../../src/l1/contracts.ts";
-import { unlessDropped } from "../../src/l1/history.ts";
-import { readKeyFiles } from "../../src/l1/installation.ts";
-import type { L1Client } from "../../src/l1/l1Client.ts";
 import { toHash, type Hash } from "../../src/crypto/hash.ts";
+import { contractInterface, lightClientAt, remoteLightClientAt } from "../../src/l1/contracts.ts";
+import type { RemoteBook } from "../../src/l1/deployment/addressBook.ts";
+import { readKeyFiles } from "../../src/l1/lightClient/installation.ts";
+import { unlessDropped } from "../../src/l1/rpc/history.ts";
+import type { L1Client } from "../../src/l1/rpc/l1Client.ts";
 import type { Standing } from "../../src/lightclient/adoption.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import { NO_COMMITTEE, type CommitteeId } from "../../src/protocol/scalars.ts";

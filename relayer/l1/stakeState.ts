@@ -1,5 +1,5 @@
-import { FinalizedState, type FinalizedStateOptions } from "../../src/l1/finalizedState.ts";
-import { committeeOf } from "../../src/l1/stakeTableFold.ts";
+import { FinalizedState, type FinalizedStateOptions } from "../../src/l1/follower/finalizedState.ts";
+import { committeeOf } from "../../src/l1/follower/stakeTableFold.ts";
 import type { Committee } from "../../src/protocol/Committee.ts";
 import { CommitteeId, type ValidatorId } from "../../src/protocol/scalars.ts";
 

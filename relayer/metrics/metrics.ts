@@ -1,11 +1,11 @@
 import { Counter, Gauge, Histogram, Registry } from "@prometheus-io/client";
 
-import type { EndpointHealth } from "../../src/l1/endpoints.ts";
+import type { EndpointHealth } from "../../src/l1/rpc/endpoints.ts";
 import { systemClock, type Clock } from "../../src/runtime/clock.ts";
-import { priceOf, type DailyCost } from "./dailyCost.ts";
+import { measureProcess } from "../../src/runtime/processMetrics.ts";
 import type { State } from "../duties/duty.ts";
 import type { TxObserver } from "../tx/txManager.ts";
-import { measureProcess } from "../../src/runtime/processMetrics.ts";
+import { priceOf, type DailyCost } from "./dailyCost.ts";
 
 export interface Metrics extends TxObserver {
   readonly registry: Registry;

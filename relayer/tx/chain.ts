@@ -1,5 +1,5 @@
 import type { Hash } from "../../src/crypto/hash.ts";
-import type { TransactionFault } from "../../src/l1/rpcErrors.ts";
+import type { TransactionFault } from "../../src/l1/rpc/rpcErrors.ts";
 import type { Market } from "./feePolicy.ts";
 import type { ChainStatus, Receipts } from "./sendState.ts";
 

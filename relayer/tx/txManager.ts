@@ -1,7 +1,7 @@
 import { Transaction } from "ethers";
 
 import { toHash, type Hash } from "../../src/crypto/hash.ts";
-import { L1DataError } from "../../src/l1/l1Errors.ts";
+import { L1DataError } from "../../src/l1/rpc/l1Errors.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import type { Clock } from "../../src/runtime/clock.ts";
 import type { Logger } from "../../src/runtime/logger.ts";

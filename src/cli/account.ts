@@ -1,9 +1,9 @@
 import { isCallException, isError, Wallet, type BaseWallet, type TransactionReceipt } from "ethers";
 
 import { ConfigError } from "../config/configTable.ts";
-import { createL1Client, type L1Client } from "../l1/l1Client.ts";
-import { awaitReceipt, type Outcome, type Sent } from "../l1/receipt.ts";
-import { REPEAT_DELAYS_MS } from "../l1/repeater.ts";
+import { createL1Client, type L1Client } from "../l1/rpc/l1Client.ts";
+import { awaitReceipt, type Outcome, type Sent } from "../l1/rpc/receipt.ts";
+import { REPEAT_DELAYS_MS } from "../l1/rpc/repeater.ts";
 import { systemClock } from "../runtime/clock.ts";
 import { silentLogger } from "../runtime/logger.ts";
 import { readPasswordFile } from "../signer/keystore.ts";

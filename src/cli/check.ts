@@ -1,11 +1,11 @@
 import type { Command } from "commander";
 
-import { readAddressBook } from "../l1/addressBook.ts";
-import { checkDeployment, readClusterFile } from "../node/clusterFile.ts";
 import { redacted } from "../config/configTable.ts";
+import { readAddressBook } from "../l1/deployment/addressBook.ts";
+import { checkDeployment, readClusterFile } from "../node/clusterFile.ts";
 import { openTransportKey, readKeys, readSignerAddress } from "../node/identity.ts";
-import { openBls } from "../node/openBls.ts";
 import { NODE_FIELDS, readNodeConfig } from "../node/nodeConfig.ts";
+import { openBls } from "../node/openBls.ts";
 import * as Genesis from "../protocol/Genesis.ts";
 import { addSettings, sourcesOf } from "./options.ts";
 import { addJsonOption, report, type ReportOptions } from "./report.ts";

@@ -1,14 +1,14 @@
 import { isError } from "ethers";
 
-import { AssertionError } from "../runtime/assert.ts";
 import { OtherChainError } from "../chain/chainStore.ts";
-import { AddressBookError } from "../l1/addressBook.ts";
 import { ConfigError, EXIT_CONFIG } from "../config/configTable.ts";
-import { ProfileError } from "../l1/profile.ts";
+import { AddressBookError } from "../l1/deployment/addressBook.ts";
+import { ProfileError } from "../l1/staking/profile.ts";
 import { RegistrationFileError } from "../node/registration.ts";
 import { ContinuationError } from "../opstack/chain/continuation.ts";
 import { DraftError } from "../opstack/chain/draft.ts";
 import { SettingsError } from "../opstack/chain/settings.ts";
+import { AssertionError } from "../runtime/assert.ts";
 import { messageOf } from "../runtime/errors.ts";
 import { mayPass } from "../runtime/mayPass.ts";
 import { SecretFileError } from "../runtime/secretFile.ts";

@@ -1,6 +1,6 @@
 import { formatUnits, parseUnits } from "ethers";
 
-import { BASIS_POINTS, WAD } from "../l1/stakeRules.ts";
+import { BASIS_POINTS, WAD } from "../l1/staking/stakeRules.ts";
 import { OptionError } from "./options.ts";
 
 /**

@@ -1,10 +1,10 @@
 import type { Command } from "commander";
 
-import { readAddressBook } from "../l1/addressBook.ts";
-import { encodeEventFile, readEventFile, type EventFile } from "../l1/eventFile.ts";
-import { HISTORY_REMEDY, isHistoryGone, L1HistoryError } from "../l1/history.ts";
-import { L1DataError } from "../l1/l1Errors.ts";
-import { emptyReading, readingOf, readUpTo, type Reading, type ReadingOptions } from "../l1/reading.ts";
+import { readAddressBook } from "../l1/deployment/addressBook.ts";
+import { encodeEventFile, readEventFile, type EventFile } from "../l1/follower/eventFile.ts";
+import { emptyReading, readingOf, readUpTo, type Reading, type ReadingOptions } from "../l1/follower/reading.ts";
+import { HISTORY_REMEDY, isHistoryGone, L1HistoryError } from "../l1/rpc/history.ts";
+import { L1DataError } from "../l1/rpc/l1Errors.ts";
 import { messageOf } from "../runtime/errors.ts";
 import { writeFileDurably } from "../storage/durableFile.ts";
 import { connectTo } from "./account.ts";

@@ -2,7 +2,7 @@ import type { ChainStore } from "../chain/chainStore.ts";
 import type { Answer } from "../chain/question.ts";
 import type { ReportFork } from "../consensus/output.ts";
 import type { Bls } from "../crypto/bls.ts";
-import type { L1View } from "../l1/l1View.ts";
+import type { L1View } from "../l1/follower/l1View.ts";
 import type { Mesh } from "../mesh/mesh.ts";
 import type { PeerId } from "../network/transport.ts";
 import * as Certificate from "../protocol/Certificate.ts";

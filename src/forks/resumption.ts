@@ -1,20 +1,20 @@
 import type { CertifiedResume, ResumeRefusal, ResumeRequest } from "../api/nodeQueries.ts";
 import type { ChainStore } from "../chain/chainStore.ts";
+import { equalBytes } from "../codec/hex.ts";
 import type { Bls } from "../crypto/bls.ts";
-import type { L1View } from "../l1/l1View.ts";
+import type { L1View } from "../l1/follower/l1View.ts";
 import type { Mesh } from "../mesh/mesh.ts";
 import type { PeerId } from "../network/transport.ts";
 import type { ClusterConfig } from "../protocol/ClusterConfig.ts";
 import * as Committee from "../protocol/Committee.ts";
+import type { Domain } from "../protocol/Domain.ts";
 import * as Epochs from "../protocol/Epochs.ts";
 import * as Evidence from "../protocol/Evidence.ts";
 import * as Resume from "../protocol/Resume.ts";
 import { Epoch, NO_COMMITTEE, ValidatorId, type Height } from "../protocol/scalars.ts";
-import type { Domain } from "../protocol/Domain.ts";
 import type { CancelTimer, Clock } from "../runtime/clock.ts";
 import type { Logger } from "../runtime/logger.ts";
 import { seatedSigner, type Signer } from "../signer/signer.ts";
-import { equalBytes } from "../codec/hex.ts";
 
 /** How often signed resumes are rebroadcast. */
 export const RESUME_REPEAT_MS = 5_000;

@@ -12,7 +12,7 @@ import type { RemoteLightClient as RemoteLightClientBinding } from "../../types/
 import type { Slasher as SlasherBinding } from "../../types/ethers-contracts/Slasher.ts";
 import type { StakeTable as StakeTableBinding } from "../../types/ethers-contracts/StakeTable.ts";
 import type { Swaps as SwapsBinding } from "../../types/ethers-contracts/Swaps.ts";
-import { L1ContractError } from "./l1Errors.ts";
+import { L1ContractError } from "./rpc/l1Errors.ts";
 
 type Bound<T> = BaseContract & Omit<T, keyof BaseContract>;
 export type ConfirmationVerifier = Bound<ConfirmationVerifierBinding>;

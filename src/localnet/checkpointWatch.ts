@@ -1,8 +1,8 @@
-import type { AddressBook } from "../l1/addressBook.ts";
 import { contractInterface } from "../l1/contracts.ts";
-import type { L1Client } from "../l1/l1Client.ts";
-import type { L1Log } from "../l1/l1Data.ts";
-import { isL1Unavailable } from "../l1/l1Errors.ts";
+import type { AddressBook } from "../l1/deployment/addressBook.ts";
+import type { L1Client } from "../l1/rpc/l1Client.ts";
+import type { L1Log } from "../l1/rpc/l1Data.ts";
+import { isL1Unavailable } from "../l1/rpc/l1Errors.ts";
 import { GENESIS_HEIGHT, Height } from "../protocol/scalars.ts";
 import { sleep, systemClock } from "../runtime/clock.ts";
 import { StartError } from "./options.ts";

@@ -1,4 +1,4 @@
-import type { RpcProvider } from "../l1/rpcProvider.ts";
+import type { RpcProvider } from "../l1/rpc/rpcProvider.ts";
 
 /** RPC methods that only a development chain supports. */
 export interface DevChain {

@@ -6,7 +6,7 @@ import { promisify } from "node:util";
 import { encryptKeystoreJson, parseEther, toQuantity, Wallet } from "ethers";
 import * as z from "zod";
 
-import type { L1Client } from "../l1/l1Client.ts";
+import type { L1Client } from "../l1/rpc/l1Client.ts";
 import { sleep, systemClock } from "../runtime/clock.ts";
 import type { LocalL1 } from "./anvil.ts";
 import type { DevChain } from "./devChain.ts";

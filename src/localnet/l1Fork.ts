@@ -1,4 +1,4 @@
-import type { RpcProvider } from "../l1/rpcProvider.ts";
+import type { RpcProvider } from "../l1/rpc/rpcProvider.ts";
 import { StartError, type L1Fork } from "./options.ts";
 
 /** The forks in geth's chain config that come before or with Osaka, and are activated by time. */

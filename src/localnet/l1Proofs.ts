@@ -1,8 +1,8 @@
 import type { Wallet } from "ethers";
 
 import { mined } from "../cli/account.ts";
-import type { AddressBook } from "../l1/addressBook.ts";
 import { confirmationVerifierAt } from "../l1/contracts.ts";
+import type { AddressBook } from "../l1/deployment/addressBook.ts";
 import { sleep, systemClock } from "../runtime/clock.ts";
 import { messageOf } from "../runtime/errors.ts";
 import type { Client } from "../sdk/client.ts";

@@ -1,12 +1,12 @@
 import { MaxUint256 } from "ethers";
 
-import type { AddressBook } from "../l1/addressBook.ts";
+import { mined } from "../cli/account.ts";
 import { developmentTokenAt, leasesAt } from "../l1/contracts.ts";
-import type { RpcProvider } from "../l1/rpcProvider.ts";
+import type { AddressBook } from "../l1/deployment/addressBook.ts";
+import type { RpcProvider } from "../l1/rpc/rpcProvider.ts";
 import type { NamespaceId } from "../protocol/scalars.ts";
 import { systemRandom } from "../runtime/random.ts";
 import { submitterOf } from "../sdk/lease.ts";
-import { mined } from "../cli/account.ts";
 
 export const SECONDS_PER_DAY = 86_400;
 const BYTES_PER_SECOND = 100_000n;

@@ -1,12 +1,12 @@
 import { parseEther, Wallet, type JsonRpcSigner } from "ethers";
 
-import type { AddressBook } from "../l1/addressBook.ts";
+import { mined } from "../cli/account.ts";
 import { developmentTokenAt, stakeTableAt, type StakeTable } from "../l1/contracts.ts";
-import { writeProfile } from "../l1/profile.ts";
-import type { RpcProvider } from "../l1/rpcProvider.ts";
+import type { AddressBook } from "../l1/deployment/addressBook.ts";
+import type { RpcProvider } from "../l1/rpc/rpcProvider.ts";
+import { writeProfile } from "../l1/staking/profile.ts";
 import type { RegistrationFile } from "../node/registration.ts";
 import { sleep, systemClock } from "../runtime/clock.ts";
-import { mined } from "../cli/account.ts";
 
 /** The ether that each account receives, far more than any fork charges it. */
 const ACCOUNT_WEI = parseEther("100");

@@ -5,18 +5,18 @@ import { Wallet, type Provider } from "ethers";
 
 import { toHex } from "../codec/hex.ts";
 import type { Bls } from "../crypto/bls.ts";
-import type { AddressBook } from "../l1/addressBook.ts";
+import type { AddressBook } from "../l1/deployment/addressBook.ts";
 import { parseRegistrationFile, signRegistration, type RegistrationFile } from "../node/registration.ts";
 import { sleep, systemClock } from "../runtime/clock.ts";
 import { systemRandom } from "../runtime/random.ts";
 import { createValidatorKeys } from "../signer/validatorKeys.ts";
-import { nodeFileSystem } from "../storage/nodeFileSystem.ts";
 import { writeFileDurably } from "../storage/durableFile.ts";
+import { nodeFileSystem } from "../storage/nodeFileSystem.ts";
 import { writeSecret, type Layout } from "./layout.ts";
 import { L1_CHAIN_ID } from "./localCluster.ts";
 import { StartError } from "./options.ts";
-import { ROOT } from "./tools.ts";
 import { describeExit, type Managed, type Processes } from "./processes.ts";
+import { ROOT } from "./tools.ts";
 
 /** One validator of the local network: its files, its account, and its process while it runs. */
 export interface LocalValidator {

@@ -2,10 +2,10 @@ import { join } from "node:path";
 
 import { getBytes, HDNodeWallet, hexlify, parseEther, toBeHex } from "ethers";
 
-import { readCompiled } from "../l1/contractCode.ts";
-import { developmentTokenAt, stakeTableAt } from "../l1/contracts.ts";
-import { sleep, systemClock } from "../runtime/clock.ts";
 import { mined } from "../cli/account.ts";
+import { developmentTokenAt, stakeTableAt } from "../l1/contracts.ts";
+import { readCompiled } from "../l1/deployment/contractCode.ts";
+import { sleep, systemClock } from "../runtime/clock.ts";
 import { writeSecret } from "./layout.ts";
 import type { LocalNetwork } from "./network.ts";
 import { StartError } from "./options.ts";

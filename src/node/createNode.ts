@@ -4,21 +4,23 @@ import { join } from "node:path";
 
 import { Registry } from "@prometheus-io/client";
 
-import type { Hash } from "../crypto/hash.ts";
-import type { Bls } from "../crypto/bls.ts";
-import { readAddressBook, type AddressBook } from "../l1/addressBook.ts";
-import { checkContracts } from "../l1/contractCheck.ts";
-import { createL1Client, type FinalityRule, type L1Client } from "../l1/l1Client.ts";
-import { L1Follower } from "../l1/l1Follower.ts";
-import { settledL1 } from "../l1/settledL1.ts";
 import type { Health, NodeStatus } from "../api/nodeQueries.ts";
-import { messageBytesMax } from "../mesh/message.ts";
+import { ConfigError } from "../config/configTable.ts";
+import type { Bls } from "../crypto/bls.ts";
 import { ED25519_SEED_BYTES } from "../crypto/ed25519.ts";
+import type { Hash } from "../crypto/hash.ts";
+import { readAddressBook, type AddressBook } from "../l1/deployment/addressBook.ts";
+import { checkContracts } from "../l1/deployment/contractCheck.ts";
+import { L1Follower } from "../l1/follower/l1Follower.ts";
+import { settledL1 } from "../l1/follower/settledL1.ts";
+import { createL1Client, type FinalityRule, type L1Client } from "../l1/rpc/l1Client.ts";
+import { messageBytesMax } from "../mesh/message.ts";
 import { createTlsTransport, type TlsTransport } from "../network/tlsTransport.ts";
 import type * as ClusterConfig from "../protocol/ClusterConfig.ts";
 import type { Domain } from "../protocol/Domain.ts";
 import * as Genesis from "../protocol/Genesis.ts";
 import type { Clock } from "../runtime/clock.ts";
+import { toError } from "../runtime/errors.ts";
 import { every } from "../runtime/every.ts";
 import { listen } from "../runtime/listen.ts";
 import type { Logger } from "../runtime/logger.ts";
@@ -31,15 +33,18 @@ import { replaceTransportKey } from "../signer/validatorKeys.ts";
 import { nodeFileSystem } from "../storage/nodeFileSystem.ts";
 import type { WriteAheadLog } from "../storage/writeAheadLog.ts";
 import { openAdminSocket, type AdminCommands } from "./adminSocket.ts";
-import { checkDeployment, readClusterFile } from "./clusterFile.ts";
-import { ConfigError } from "../config/configTable.ts";
-import { toError } from "../runtime/errors.ts";
 import { ClockWatch } from "./clockWatch.ts";
+import { checkDeployment, readClusterFile } from "./clusterFile.ts";
+import { createConsensusMetrics, measuredSigner } from "./consensusMetrics.ts";
 import { Core } from "./core.ts";
 import { spawnGateway } from "./gatewayChild.ts";
 import { GatewayProcess } from "./gatewayProcess.ts";
 import { watchHealth, type HealthWatch, type OwnValidator } from "./health.ts";
 import { openNextTransportKey, openTransportKey, openVotingKeys } from "./identity.ts";
+import type { NodeConfig } from "./nodeConfig.ts";
+import { createNodeLink } from "./nodeLink.ts";
+import { registerNodeMetrics } from "./nodeMetrics.ts";
+import { openBls } from "./openBls.ts";
 import {
   BLOCKS_DIRECTORY,
   INDEX_FILE,
@@ -50,12 +55,7 @@ import {
   PAYLOADS_DIRECTORY,
   setAside,
 } from "./openStorage.ts";
-import { createNodeLink } from "./nodeLink.ts";
-import { openBls } from "./openBls.ts";
 import { networkDecoder } from "./peerAddress.ts";
-import { createConsensusMetrics, measuredSigner } from "./consensusMetrics.ts";
-import { registerNodeMetrics } from "./nodeMetrics.ts";
-import type { NodeConfig } from "./nodeConfig.ts";
 import { isBroken } from "./problems.ts";
 import { watchRegistration } from "./registrationWatch.ts";
 import { SourceWatch } from "./sourceWatch.ts";

@@ -1,7 +1,7 @@
+import type { Duty, Health, NodeStatus } from "../api/nodeQueries.ts";
 import { equalBytes } from "../codec/hex.ts";
 import { keyHash } from "../crypto/bls.ts";
-import type { L1Follower } from "../l1/l1Follower.ts";
-import type { Duty, Health, NodeStatus } from "../api/nodeQueries.ts";
+import type { L1Follower } from "../l1/follower/l1Follower.ts";
 import type { PeerStatus } from "../network/transport.ts";
 import type { Member } from "../protocol/Committee.ts";
 import type { Clock } from "../runtime/clock.ts";

@@ -1,4 +1,4 @@
-import type { L1Follower } from "../l1/l1Follower.ts";
+import type { L1Follower } from "../l1/follower/l1Follower.ts";
 import type { Clock } from "../runtime/clock.ts";
 import type { Finding } from "./problems.ts";
 

@@ -1,4 +1,3 @@
-import { ENDPOINTS_MAX } from "../l1/endpoints.ts";
 import { readConfig, type Relation, type Sources, type Table, type Values } from "../config/configTable.ts";
 import {
   flag,
@@ -12,6 +11,7 @@ import {
   port,
   text,
 } from "../config/fieldParsers.ts";
+import { ENDPOINTS_MAX } from "../l1/rpc/endpoints.ts";
 
 const GATEWAYS_MAX = 32;
 const PROXIES_MAX = 32;

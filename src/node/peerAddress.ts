@@ -1,5 +1,5 @@
-import type { AddressBook } from "../l1/addressBook.ts";
-import type { NetworkDecoder, ValidatorEntry } from "../l1/stakeTableFold.ts";
+import type { AddressBook } from "../l1/deployment/addressBook.ts";
+import type { NetworkDecoder, ValidatorEntry } from "../l1/follower/stakeTableFold.ts";
 import { NetworkFieldError, verifyNetworkField, type NetworkField } from "../network/networkField.ts";
 
 /**

@@ -1,9 +1,9 @@
 import { equalBytes } from "../codec/hex.ts";
 import { keyHash } from "../crypto/bls.ts";
 import type { Hash } from "../crypto/hash.ts";
-import type { AddressBook } from "../l1/addressBook.ts";
-import type { L1Follower } from "../l1/l1Follower.ts";
-import type { ValidatorEntry } from "../l1/stakeTableFold.ts";
+import type { AddressBook } from "../l1/deployment/addressBook.ts";
+import type { L1Follower } from "../l1/follower/l1Follower.ts";
+import type { ValidatorEntry } from "../l1/follower/stakeTableFold.ts";
 import type { Logger } from "../runtime/logger.ts";
 import type { Signer } from "../signer/signer.ts";
 import { networkDecoder } from "./peerAddress.ts";

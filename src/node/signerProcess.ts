@@ -3,10 +3,10 @@ import { join } from "node:path";
 
 import * as z from "zod";
 
+import * as Scalar from "../api/scalars.ts";
 import { ConfigError, readConfig, type Sources, type Table, type Values } from "../config/configTable.ts";
 import { text } from "../config/fieldParsers.ts";
-import { readAddressBook } from "../l1/addressBook.ts";
-import * as Scalar from "../api/scalars.ts";
+import { readAddressBook } from "../l1/deployment/addressBook.ts";
 import * as Genesis from "../protocol/Genesis.ts";
 import type { Resume } from "../protocol/Resume.ts";
 import { systemClock } from "../runtime/clock.ts";

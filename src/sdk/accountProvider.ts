@@ -1,8 +1,8 @@
 import { Wallet } from "ethers";
 import * as z from "zod";
 
-import { Endpoints } from "../l1/endpoints.ts";
-import { RpcProvider } from "../l1/rpcProvider.ts";
+import { Endpoints } from "../l1/rpc/endpoints.ts";
+import { RpcProvider } from "../l1/rpc/rpcProvider.ts";
 import { systemClock } from "../runtime/clock.ts";
 import type { Eip1193Provider } from "./l1Provider.ts";
 

@@ -1,10 +1,10 @@
 import { Contract, Interface, type Log } from "ethers";
 
 import { toHash } from "../crypto/hash.ts";
-import { atOneBlock } from "../l1/atOneBlock.ts";
-import { isHistoryGone } from "../l1/history.ts";
-import { isRangeTooLarge } from "../l1/l1Logs.ts";
-import { inRanges, RangeSize } from "../l1/ranges.ts";
+import { atOneBlock } from "../l1/rpc/atOneBlock.ts";
+import { isHistoryGone } from "../l1/rpc/history.ts";
+import { isRangeTooLarge } from "../l1/rpc/l1Logs.ts";
+import { inRanges, RangeSize } from "../l1/rpc/ranges.ts";
 import { LATEST_POSITION } from "../lightclient/checkpoint.ts";
 import { Height } from "../protocol/scalars.ts";
 import {

@@ -1,8 +1,8 @@
 import { Contract } from "ethers";
 
 import { ZERO_HASH } from "../crypto/hash.ts";
-import { STATE_REMEDY } from "../l1/atOneBlock.ts";
-import { isHistoryGone, L1HistoryError } from "../l1/history.ts";
+import { STATE_REMEDY } from "../l1/rpc/atOneBlock.ts";
+import { isHistoryGone, L1HistoryError } from "../l1/rpc/history.ts";
 import * as Committee from "../protocol/Committee.ts";
 import * as Epochs from "../protocol/Epochs.ts";
 import { CommitteeId, FIRST_COMMITTEE, Height, NO_COMMITTEE } from "../protocol/scalars.ts";

@@ -1,11 +1,11 @@
+import { toHex, type Hex } from "../codec/hex.ts";
 import type { Hash } from "../crypto/hash.ts";
-import { HISTORY_REMEDY } from "../l1/history.ts";
+import { HISTORY_REMEDY } from "../l1/rpc/history.ts";
 import * as Checkpoint from "../lightclient/checkpoint.ts";
 import type { Confirmation } from "../lightclient/confirmation.ts";
 import * as L1Proofs from "../lightclient/l1Proofs.ts";
 import * as Header from "../protocol/Header.ts";
 import type { Height } from "../protocol/scalars.ts";
-import { toHex, type Hex } from "../codec/hex.ts";
 import type { NamespaceContent } from "./client.ts";
 import * as Endpoints from "./endpoints.ts";
 import { NotCheckpointedError, SdkError, VerificationError } from "./errors.ts";

@@ -1,8 +1,8 @@
 import { BrowserProvider, Network, type Provider } from "ethers";
 
-import { Endpoints } from "../l1/endpoints.ts";
-import { L1WrongChainError } from "../l1/l1Errors.ts";
-import { RpcProvider } from "../l1/rpcProvider.ts";
+import { Endpoints } from "../l1/rpc/endpoints.ts";
+import { L1WrongChainError } from "../l1/rpc/l1Errors.ts";
+import { RpcProvider } from "../l1/rpc/rpcProvider.ts";
 import { systemClock } from "../runtime/clock.ts";
 
 /** Browser wallets and viem clients implement this interface. */

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import * as z from "zod";
 
 import { createNativeBls } from "../crypto/blsNative.ts";
-import { addressBookIn, type AddressBook } from "../l1/addressBook.ts";
+import { addressBookIn, type AddressBook } from "../l1/deployment/addressBook.ts";
 import type { Client } from "./client.ts";
 import { clientFromNetwork, type NetworkClientOptions } from "./network.ts";
 

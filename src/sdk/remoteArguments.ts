@@ -1,16 +1,16 @@
 import type { Provider } from "ethers";
 
 import type { FinalizationQuery } from "../api/nodeQueries.ts";
-import { installArguments, type InstallArguments, type KeyFile } from "../l1/installation.ts";
+import type { Hash } from "../crypto/hash.ts";
+import { installArguments, type InstallArguments, type KeyFile } from "../l1/lightClient/installation.ts";
 import {
   adoptArguments,
   learnArguments,
   proveClient,
   type AdoptArguments,
   type LearnArguments,
-} from "../l1/remoteLightClient.ts";
-import type { L1Request } from "../l1/storageProof.ts";
-import type { Hash } from "../crypto/hash.ts";
+} from "../l1/lightClient/remoteLightClient.ts";
+import type { L1Request } from "../l1/lightClient/storageProof.ts";
 import * as Checkpoint from "../lightclient/checkpoint.ts";
 import * as L1Proofs from "../lightclient/l1Proofs.ts";
 import type { Header } from "../protocol/Header.ts";

@@ -4,7 +4,7 @@ import { BLOCKS_MAX, type Answer, type BlocksAnswer } from "../chain/question.ts
 import type { FinalBlock } from "../chain/records.ts";
 import type { Bls } from "../crypto/bls.ts";
 import type { Hash } from "../crypto/hash.ts";
-import type { L1View } from "../l1/l1View.ts";
+import type { L1View } from "../l1/follower/l1View.ts";
 import * as Certificate from "../protocol/Certificate.ts";
 import type { ClusterConfig } from "../protocol/ClusterConfig.ts";
 import type { Committee } from "../protocol/Committee.ts";

@@ -1,7 +1,7 @@
 import { APPEND_BLOCKS_MAX, type ChainStore } from "../chain/chainStore.ts";
 import { HEADERS_MAX, type Answer } from "../chain/question.ts";
 import type { Hash } from "../crypto/hash.ts";
-import type { AppliedResume, L1View } from "../l1/l1View.ts";
+import type { AppliedResume, L1View } from "../l1/follower/l1View.ts";
 import * as Header from "../protocol/Header.ts";
 import type { Height } from "../protocol/scalars.ts";
 import { timeLimit } from "../runtime/timeLimit.ts";

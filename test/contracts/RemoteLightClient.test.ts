@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { before, beforeEach, describe, it } from "mocha";
 
 import { toHash } from "../../src/crypto/hash.ts";
-import { adoptArguments, learnArguments, proveClient } from "../../src/l1/remoteLightClient.ts";
+import { adoptArguments, learnArguments, proveClient } from "../../src/l1/lightClient/remoteLightClient.ts";
 import { shouldAdopt, type Standing } from "../../src/lightclient/adoption.ts";
 import { CommitteeId, Height } from "../../src/protocol/scalars.ts";
 import {

@@ -7,7 +7,7 @@ import {
   ResumeCollector,
   type ResumptionPorts,
 } from "../../src/forks/resumption.ts";
-import type { L1View } from "../../src/l1/l1View.ts";
+import type { L1View } from "../../src/l1/follower/l1View.ts";
 import type * as Evidence from "../../src/protocol/Evidence.ts";
 import * as Genesis from "../../src/protocol/Genesis.ts";
 import * as Header from "../../src/protocol/Header.ts";
@@ -15,14 +15,14 @@ import * as Resume from "../../src/protocol/Resume.ts";
 import { CommitteeId, Epoch, Height } from "../../src/protocol/scalars.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
-import { createMemoryStore } from "../support/memoryStore.ts";
 import { committeeOf, fixedL1 } from "../engine/support/fixedL1.ts";
 import { committee, config, domain, epoch, members, peerOf, secrets } from "../engine/support/fourMembers.ts";
-import { manualClock } from "../support/manualClock.ts";
 import { plainSigner } from "../engine/support/plainSigner.ts";
 import { scriptedMesh, type ScriptedMesh } from "../mesh/scriptedMesh.ts";
 import { fakeBls } from "../simulation/fakeBls.ts";
+import { manualClock } from "../support/manualClock.ts";
 import { memoryPayloads } from "../support/memoryPayloads.ts";
+import { createMemoryStore } from "../support/memoryStore.ts";
 
 const genesis = Header.hash(Genesis.header(config));
 const other = Header.hash({ ...Genesis.header(config), timestamp: 1n });

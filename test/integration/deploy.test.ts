@@ -5,12 +5,12 @@ import { join } from "node:path";
 import JSON5 from "json5";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
+import { readAddressBook, type AddressBook } from "../../src/l1/deployment/addressBook.ts";
+import { createL1Client, type L1Client } from "../../src/l1/rpc/l1Client.ts";
 import { startAnvil } from "../../src/localnet/anvil.ts";
 import { localClusterConfig } from "../../src/localnet/localCluster.ts";
 import { createProcesses } from "../../src/localnet/processes.ts";
 import { buildContracts, ROOT, runTool } from "../../src/localnet/tools.ts";
-import { readAddressBook, type AddressBook } from "../../src/l1/addressBook.ts";
-import { createL1Client, type L1Client } from "../../src/l1/l1Client.ts";
 import * as Genesis from "../../src/protocol/Genesis.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";

@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { parseEther } from "ethers";
 import { afterAll, describe, expect, it } from "vitest";
 
-import { readAddressBook } from "../../src/l1/addressBook.ts";
 import { developmentTokenAt, lightClientAt } from "../../src/l1/contracts.ts";
+import { readAddressBook } from "../../src/l1/deployment/addressBook.ts";
 import { openChain } from "../../src/localnet/network.ts";
 import type { StartOptions } from "../../src/localnet/options.ts";
 import { runLocalNetwork } from "../../src/localnet/run.ts";

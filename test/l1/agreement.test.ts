@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 
-import { agreedValue, quorumOf } from "../../src/l1/agreement.ts";
+import { agreedValue, quorumOf } from "../../src/l1/rpc/agreement.ts";
 
 describe("EP-2: agreement between endpoints", () => {
   it("requires a majority of three or more endpoints, but only one of two", () => {

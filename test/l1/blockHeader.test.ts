@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { z } from "zod";
 
 import { toHash } from "../../src/crypto/hash.ts";
-import { readHeader, type L1Request } from "../../src/l1/blockHeader.ts";
+import { readHeader, type L1Request } from "../../src/l1/lightClient/blockHeader.ts";
 import vectors from "../vectors/storageProofs.json" with { type: "json" };
 
 const ROOT = `0x00${"ab".repeat(31)}`;

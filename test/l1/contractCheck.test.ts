@@ -4,9 +4,9 @@ import { expect, it } from "vitest";
 
 import { ConfigError } from "../../src/config/configTable.ts";
 import { keccakHash } from "../../src/crypto/hash.ts";
-import type { AddressBook } from "../../src/l1/addressBook.ts";
-import { createL1Client } from "../../src/l1/l1Client.ts";
-import { checkContracts } from "../../src/l1/contractCheck.ts";
+import type { AddressBook } from "../../src/l1/deployment/addressBook.ts";
+import { checkContracts } from "../../src/l1/deployment/contractCheck.ts";
+import { createL1Client } from "../../src/l1/rpc/l1Client.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
 import { config } from "../gateway/http/chain.ts";

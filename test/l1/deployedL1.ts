@@ -3,6 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 import { createNativeBls } from "../../src/crypto/blsNative.ts";
+import type { AddressBook } from "../../src/l1/deployment/addressBook.ts";
+import { createL1Client, type L1Client } from "../../src/l1/rpc/l1Client.ts";
 import { startAnvil } from "../../src/localnet/anvil.ts";
 import { deployContracts } from "../../src/localnet/deployment.ts";
 import { devChain, type DevChain } from "../../src/localnet/devChain.ts";
@@ -11,8 +13,6 @@ import { L1_CHAIN_ID, localClusterConfig, SHORT_EPOCH_BLOCKS } from "../../src/l
 import { createProcesses, type Processes } from "../../src/localnet/processes.ts";
 import { createStakers, type Stakers } from "../../src/localnet/stakers.ts";
 import { buildContracts } from "../../src/localnet/tools.ts";
-import type { AddressBook } from "../../src/l1/addressBook.ts";
-import { createL1Client, type L1Client } from "../../src/l1/l1Client.ts";
 import { signRegistration, type RegistrationFile } from "../../src/node/registration.ts";
 import type { ClusterConfig } from "../../src/protocol/ClusterConfig.ts";
 import { systemClock } from "../../src/runtime/clock.ts";

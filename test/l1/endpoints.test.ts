@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
-import { Endpoints, ENDPOINTS_MAX, type EndpointsOptions } from "../../src/l1/endpoints.ts";
-import { isL1Unavailable, L1UnavailableError, L1WrongChainError } from "../../src/l1/l1Errors.ts";
+import { Endpoints, ENDPOINTS_MAX, type EndpointsOptions } from "../../src/l1/rpc/endpoints.ts";
+import { isL1Unavailable, L1UnavailableError, L1WrongChainError } from "../../src/l1/rpc/l1Errors.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 import { manualClock, type ManualClock } from "../support/manualClock.ts";
 import { CHAIN_ID, FakeL1, type FakeEndpoint, type Reply } from "./fakeL1.ts";

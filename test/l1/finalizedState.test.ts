@@ -6,10 +6,10 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
 import { toHash } from "../../src/crypto/hash.ts";
 import { contractInterface } from "../../src/l1/contracts.ts";
-import { FinalizedState, HASHES_MAX } from "../../src/l1/finalizedState.ts";
-import { L1DataError } from "../../src/l1/l1Errors.ts";
-import { LINKED_BLOCKS } from "../../src/l1/linkedBlocks.ts";
-import { CHECK_BLOCKS } from "../../src/l1/reading.ts";
+import { FinalizedState, HASHES_MAX } from "../../src/l1/follower/finalizedState.ts";
+import { LINKED_BLOCKS } from "../../src/l1/follower/linkedBlocks.ts";
+import { CHECK_BLOCKS } from "../../src/l1/follower/reading.ts";
+import { L1DataError } from "../../src/l1/rpc/l1Errors.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
 import {
   book,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 
 import { keyHash } from "../../src/crypto/bls.ts";
-import { installArguments, type KeyFile } from "../../src/l1/installation.ts";
+import { installArguments, type KeyFile } from "../../src/l1/lightClient/installation.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import { ValidatorId } from "../../src/protocol/scalars.ts";
 

@@ -5,9 +5,9 @@ import { join } from "node:path";
 
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
+import { createL1Client, type FinalityRule, type L1Client } from "../../src/l1/rpc/l1Client.ts";
 import { startAnvil, type LocalL1 } from "../../src/localnet/anvil.ts";
 import { createProcesses } from "../../src/localnet/processes.ts";
-import { createL1Client, type FinalityRule, type L1Client } from "../../src/l1/l1Client.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 
 const CHAIN_ID = 31_337;

@@ -1,16 +1,16 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
-import { toHash } from "../../src/crypto/hash.ts";
 import { fromHex } from "../../src/codec/hex.ts";
-import { LINKED_BLOCKS } from "../../src/l1/linkedBlocks.ts";
-import { L1Follower } from "../../src/l1/l1Follower.ts";
-import { isL1Unavailable } from "../../src/l1/l1Errors.ts";
-import type { L1Client } from "../../src/l1/l1Client.ts";
-import { networkDecoder } from "../../src/node/peerAddress.ts";
-import { CommitteeId } from "../../src/protocol/scalars.ts";
-import * as Committee from "../../src/protocol/Committee.ts";
+import { toHash } from "../../src/crypto/hash.ts";
 import { stakeTableAt } from "../../src/l1/contracts.ts";
-import { L1UnavailableError } from "../../src/l1/l1Errors.ts";
+import { L1Follower } from "../../src/l1/follower/l1Follower.ts";
+import { LINKED_BLOCKS } from "../../src/l1/follower/linkedBlocks.ts";
+import type { L1Client } from "../../src/l1/rpc/l1Client.ts";
+import { isL1Unavailable } from "../../src/l1/rpc/l1Errors.ts";
+import { L1UnavailableError } from "../../src/l1/rpc/l1Errors.ts";
+import { networkDecoder } from "../../src/node/peerAddress.ts";
+import * as Committee from "../../src/protocol/Committee.ts";
+import { CommitteeId } from "../../src/protocol/scalars.ts";
 import { sleep, systemClock } from "../../src/runtime/clock.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
 import { connect, startDeployedL1, type DeployedL1 } from "./deployedL1.ts";

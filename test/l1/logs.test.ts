@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
 import { contractInterface } from "../../src/l1/contracts.ts";
-import type { L1Client } from "../../src/l1/l1Client.ts";
-import { isL1Unavailable } from "../../src/l1/l1Errors.ts";
-import { inRanges, RANGE_BLOCKS_MAX, RangeSize } from "../../src/l1/ranges.ts";
+import type { L1Client } from "../../src/l1/rpc/l1Client.ts";
+import { isL1Unavailable } from "../../src/l1/rpc/l1Errors.ts";
+import { inRanges, RANGE_BLOCKS_MAX, RangeSize } from "../../src/l1/rpc/ranges.ts";
 import { book, connectTo, FakeL1, rangeLimit, type Reply } from "./fakeL1.ts";
 
 const topics = [contractInterface("StakeTable").getEvent("ValidatorRegistered")?.topicHash ?? ""];

@@ -1,7 +1,7 @@
 import { encodeBytes32String, hexlify, randomBytes, toUtf8Bytes, zeroPadBytes } from "ethers";
 import { describe, expect, it } from "vitest";
 
-import { normalizeName, ProfileError, readProfile, writeProfile } from "../../src/l1/profile.ts";
+import { normalizeName, ProfileError, readProfile, writeProfile } from "../../src/l1/staking/profile.ts";
 
 const wordOf = (text: string): string => zeroPadBytes(toUtf8Bytes(text), 32);
 

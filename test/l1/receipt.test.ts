@@ -1,8 +1,8 @@
 import { Wallet } from "ethers";
 import { afterAll, beforeAll, expect, it } from "vitest";
 
-import { awaitReceipt } from "../../src/l1/receipt.ts";
-import { REPEAT_DELAYS_MS } from "../../src/l1/repeater.ts";
+import { awaitReceipt } from "../../src/l1/rpc/receipt.ts";
+import { REPEAT_DELAYS_MS } from "../../src/l1/rpc/repeater.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 import { FIRST_KEY, startAnvil, type Anvil } from "../relayer/support/anvil.ts";
 import { startProxy } from "../relayer/support/proxy.ts";

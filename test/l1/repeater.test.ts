@@ -1,10 +1,10 @@
 import { keccak256 } from "ethers";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
-import { FinalizedState } from "../../src/l1/finalizedState.ts";
-import { isHistoryGone } from "../../src/l1/history.ts";
-import { L1UnavailableError } from "../../src/l1/l1Errors.ts";
-import { REPEAT_DELAYS_MS } from "../../src/l1/repeater.ts";
+import { FinalizedState } from "../../src/l1/follower/finalizedState.ts";
+import { isHistoryGone } from "../../src/l1/rpc/history.ts";
+import { L1UnavailableError } from "../../src/l1/rpc/l1Errors.ts";
+import { REPEAT_DELAYS_MS } from "../../src/l1/rpc/repeater.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
 import { book, connectTo, FakeL1, type FakeEndpoint, type Reply } from "./fakeL1.ts";
 

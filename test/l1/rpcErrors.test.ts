@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 
-import { faultOf, type RpcFault } from "../../src/l1/rpcErrors.ts";
+import { faultOf, type RpcFault } from "../../src/l1/rpc/rpcErrors.ts";
 
 /** The messages are quoted from node source code, provider documentation and user reports. */
 type Row = readonly [source: string, fault: RpcFault, code: number, message: string];

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
 
 import { keccakHash } from "../../src/crypto/hash.ts";
-import type { Anchor, L1View } from "../../src/l1/l1View.ts";
-import { settledL1, UNSETTLED_MAX } from "../../src/l1/settledL1.ts";
+import type { Anchor, L1View } from "../../src/l1/follower/l1View.ts";
+import { settledL1, UNSETTLED_MAX } from "../../src/l1/follower/settledL1.ts";
 import { fixedL1 } from "../engine/support/fixedL1.ts";
 import { members } from "../engine/support/fourMembers.ts";
 import { manualClock } from "../support/manualClock.ts";

@@ -6,9 +6,9 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
 import { keccakHash } from "../../src/crypto/hash.ts";
 import { contractInterface, leasesAt, type ContractName } from "../../src/l1/contracts.ts";
-import { encodeEventFile, readEventFile, type EventFile } from "../../src/l1/eventFile.ts";
-import { FinalizedState, type FinalizedStateOptions } from "../../src/l1/finalizedState.ts";
-import type { EventLog } from "../../src/l1/l1Data.ts";
+import { encodeEventFile, readEventFile, type EventFile } from "../../src/l1/follower/eventFile.ts";
+import { FinalizedState, type FinalizedStateOptions } from "../../src/l1/follower/finalizedState.ts";
+import type { EventLog } from "../../src/l1/rpc/l1Data.ts";
 import { Height } from "../../src/protocol/scalars.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
 import { startAnvil, type Anvil } from "../relayer/support/anvil.ts";

@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
 
 import { contractInterface } from "../../src/l1/contracts.ts";
-import { dueOf, yieldsOf } from "../../src/l1/stakeRules.ts";
-import { PAID, type Terms, type Validator } from "../../src/l1/staking.ts";
+import { dueOf, yieldsOf } from "../../src/l1/staking/stakeRules.ts";
+import { PAID, type Terms, type Validator } from "../../src/l1/staking/staking.ts";
 
 const WAD = 10n ** 18n;
 

@@ -2,9 +2,8 @@ import { ed25519 } from "@noble/curves/ed25519.js";
 import { describe, expect, it } from "vitest";
 
 import { fromHex, type Hex } from "../../src/codec/hex.ts";
+import { ed25519KeyOf } from "../../src/crypto/ed25519.ts";
 import { toHash, type Hash } from "../../src/crypto/hash.ts";
-import { peersOf } from "../../src/mesh/committeePeers.ts";
-import { L1DataError } from "../../src/l1/l1Errors.ts";
 import {
   applyEvent,
   committeeOf,
@@ -15,8 +14,9 @@ import {
   type NetworkDecoder,
   type StakeEvent,
   type StakeFold,
-} from "../../src/l1/stakeTableFold.ts";
-import { ed25519KeyOf } from "../../src/crypto/ed25519.ts";
+} from "../../src/l1/follower/stakeTableFold.ts";
+import { L1DataError } from "../../src/l1/rpc/l1Errors.ts";
+import { peersOf } from "../../src/mesh/committeePeers.ts";
 import { signNetworkField } from "../../src/network/networkField.ts";
 import { peerIdFromKey } from "../../src/network/transport.ts";
 import { networkDecoder } from "../../src/node/peerAddress.ts";

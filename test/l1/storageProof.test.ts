@@ -1,11 +1,11 @@
 import { decodeRlp, encodeRlp, keccak256 } from "ethers";
 import { describe, expect, it } from "vitest";
 
-import { L1DataError } from "../../src/l1/l1Errors.ts";
-import { adoptArguments, learnArguments, proveClient } from "../../src/l1/remoteLightClient.ts";
+import { toHash } from "../../src/crypto/hash.ts";
+import { adoptArguments, learnArguments, proveClient } from "../../src/l1/lightClient/remoteLightClient.ts";
+import { L1DataError } from "../../src/l1/rpc/l1Errors.ts";
 import type * as Checkpoint from "../../src/lightclient/checkpoint.ts";
 import { CommitteeId, Height } from "../../src/protocol/scalars.ts";
-import { toHash } from "../../src/crypto/hash.ts";
 import vectors from "../vectors/storageProofs.json" with { type: "json" };
 
 const { stakeTable, lightClient } = vectors;

@@ -1,19 +1,19 @@
 import { afterEach, describe, expect, it } from "vitest";
 
 import { numberOf } from "../../src/chain/question.ts";
-import type { AppliedResume, L1View } from "../../src/l1/l1View.ts";
+import type { AppliedResume, L1View } from "../../src/l1/follower/l1View.ts";
 import type { Message } from "../../src/mesh/message.ts";
 import * as Header from "../../src/protocol/Header.ts";
 import { CommitteeId, Epoch, Height, NamespaceId, View } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
 import * as Vote from "../../src/protocol/Vote.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
-import { createMemoryStore } from "../support/memoryStore.ts";
 import { committee, epoch, peerOf, signedBy } from "../engine/support/fourMembers.ts";
 import { isolatedCore, stopAll, type IsolatedCore, type IsolatedOptions } from "../engine/support/isolatedCore.ts";
 import { memoryJournal } from "../engine/support/memoryJournal.ts";
 import { chainOf, finalize } from "../engine/support/signedChain.ts";
 import { memoryPayloads } from "../support/memoryPayloads.ts";
+import { createMemoryStore } from "../support/memoryStore.ts";
 import { sourceOf } from "../sync/source.ts";
 import { answerFrom, holderOf, nextEpochOf, withPayload } from "../sync/syncWorld.ts";
 

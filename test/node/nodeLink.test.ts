@@ -2,14 +2,14 @@ import { Registry } from "@prometheus-io/client";
 import { afterEach, expect, it } from "vitest";
 
 import { LONG_POLL_MS } from "../../src/gateway/link.ts";
-import type { AppliedResume } from "../../src/l1/l1View.ts";
+import type { AppliedResume } from "../../src/l1/follower/l1View.ts";
 import { createNodeLink } from "../../src/node/nodeLink.ts";
 import * as Header from "../../src/protocol/Header.ts";
 import { CommitteeId, Epoch, Height } from "../../src/protocol/scalars.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import { isolatedCore, stopAll } from "../engine/support/isolatedCore.ts";
-import { manualClock } from "../support/manualClock.ts";
 import { chainOf, finalize } from "../engine/support/signedChain.ts";
+import { manualClock } from "../support/manualClock.ts";
 
 afterEach(stopAll);
 

@@ -2,9 +2,9 @@ import { describe, expect, it } from "vitest";
 
 import { fromHex, toHex } from "../../src/codec/hex.ts";
 import { createNativeBls } from "../../src/crypto/blsNative.ts";
-import { keccakHash, toHash } from "../../src/crypto/hash.ts";
-import type { ValidatorEntry } from "../../src/l1/stakeTableFold.ts";
 import { ed25519KeyOf } from "../../src/crypto/ed25519.ts";
+import { keccakHash, toHash } from "../../src/crypto/hash.ts";
+import type { ValidatorEntry } from "../../src/l1/follower/stakeTableFold.ts";
 import { networkDecoder } from "../../src/node/peerAddress.ts";
 import { parseRegistrationFile, RegistrationFileError, signRegistration } from "../../src/node/registration.ts";
 import { watchRegistration } from "../../src/node/registrationWatch.ts";

@@ -8,23 +8,23 @@ import { Registry } from "@prometheus-io/client";
 import { describe, expect, it } from "vitest";
 import { stringify } from "yaml";
 
+import type { State } from "../../relayer/duties/duty.ts";
 import { createMetrics, type Metrics } from "../../relayer/metrics/metrics.ts";
 import { createRemoteMetrics } from "../../relayer/metrics/remoteMetrics.ts";
-import type { State } from "../../relayer/duties/duty.ts";
 import type { SlotRecord } from "../../relayer/tx/records.ts";
 import type { Output } from "../../src/consensus/output.ts";
+import { ZERO_HASH } from "../../src/crypto/hash.ts";
+import type { EngineObserver } from "../../src/engine/engine.ts";
+import { measureLag } from "../../src/gateway/lagMetrics.ts";
+import type { LightClientState } from "../../src/l1/follower/l1View.ts";
+import { createConsensusMetrics, measuredSigner } from "../../src/node/consensusMetrics.ts";
+import { registerNodeMetrics } from "../../src/node/nodeMetrics.ts";
+import type { NodeProblem } from "../../src/node/problems.ts";
+import { createMetrics as createSignerMetrics, type Metrics as SignerMetrics } from "../../src/opstack/bond/metrics.ts";
 import {
   createMetrics as createSidecarMetrics,
   type Metrics as SidecarMetrics,
 } from "../../src/opstack/sidecar/metrics.ts";
-import { ZERO_HASH } from "../../src/crypto/hash.ts";
-import type { EngineObserver } from "../../src/engine/engine.ts";
-import type { LightClientState } from "../../src/l1/l1View.ts";
-import { measureLag } from "../../src/gateway/lagMetrics.ts";
-import { createConsensusMetrics, measuredSigner } from "../../src/node/consensusMetrics.ts";
-import type { NodeProblem } from "../../src/node/problems.ts";
-import { registerNodeMetrics } from "../../src/node/nodeMetrics.ts";
-import { createMetrics as createSignerMetrics, type Metrics as SignerMetrics } from "../../src/opstack/bond/metrics.ts";
 import * as Genesis from "../../src/protocol/Genesis.ts";
 import { CommitteeId, Epoch, Height, ValidatorId, View } from "../../src/protocol/scalars.ts";
 import { config } from "../engine/support/fourMembers.ts";

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 
 import { describeFailure } from "../../relayer/exitCode.ts";
 import { KeyError } from "../../relayer/tx/signer.ts";
-import { AddressBookError } from "../../src/l1/addressBook.ts";
+import { AddressBookError } from "../../src/l1/deployment/addressBook.ts";
 
 describe("OPS-7: exit code 2 is only for what a restart cannot cure", () => {
   it.each<readonly [number, Error]>([

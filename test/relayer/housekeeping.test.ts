@@ -2,7 +2,7 @@ import { afterEach, describe, expect, it } from "vitest";
 
 import { keyHash } from "../../src/crypto/bls.ts";
 import { leasesAt, lightClientAt, outagesAt } from "../../src/l1/contracts.ts";
-import { installArguments, type KeyFile } from "../../src/l1/installation.ts";
+import { installArguments, type KeyFile } from "../../src/l1/lightClient/installation.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import * as Header from "../../src/protocol/Header.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";

@@ -1,15 +1,15 @@
 import { describe, expect, it } from "vitest";
 
-import { KeyError, SignerUnavailableError } from "../../relayer/tx/signer.ts";
+import type { State } from "../../relayer/duties/duty.ts";
 import { measuredSigner } from "../../relayer/keys/measuredSigner.ts";
 import { createMetrics, type Metrics } from "../../relayer/metrics/metrics.ts";
-import type { State } from "../../relayer/duties/duty.ts";
+import { KeyError, SignerUnavailableError } from "../../relayer/tx/signer.ts";
 import { ZERO_HASH } from "../../src/crypto/hash.ts";
-import { Endpoints } from "../../src/l1/endpoints.ts";
+import { Endpoints } from "../../src/l1/rpc/endpoints.ts";
 import { CommitteeId, Epoch, Height } from "../../src/protocol/scalars.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
-import { TestChain } from "./support/chain.ts";
 import { manualClock } from "../support/manualClock.ts";
+import { TestChain } from "./support/chain.ts";
 
 const FEES = { maxFeePerGas: 0n, maxPriorityFeePerGas: 0n };
 

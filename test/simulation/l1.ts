@@ -1,5 +1,5 @@
 import { hashBytes, keccakHash, type Hash } from "../../src/crypto/hash.ts";
-import type { Anchor, AppliedResume, L1View, LightClientState, Position } from "../../src/l1/l1View.ts";
+import type { Anchor, AppliedResume, L1View, LightClientState, Position } from "../../src/l1/follower/l1View.ts";
 import type { Lease } from "../../src/mempool/leases.ts";
 import type { Committee } from "../../src/protocol/Committee.ts";
 import { CommitteeId } from "../../src/protocol/scalars.ts";

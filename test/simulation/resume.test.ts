@@ -1,17 +1,17 @@
 import { describe, expect, it } from "vitest";
 
-import type { AppliedResume } from "../../src/l1/l1View.ts";
 import type { FinalizedBlock, ResumeRefusal, ResumeRequest } from "../../src/api/nodeQueries.ts";
 import { ZERO_HASH } from "../../src/crypto/hash.ts";
+import type { AppliedResume } from "../../src/l1/follower/l1View.ts";
 import { CommitteeId, Epoch, Height } from "../../src/protocol/scalars.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
+import { isolatedCore, stopAll } from "../engine/support/isolatedCore.ts";
+import { createMemoryStore } from "../support/memoryStore.ts";
 import { seededRandom } from "../support/seededRandom.ts";
-import { forkingCast } from "./committee.ts";
 import { checkPledges } from "./checkers/pledges.ts";
 import { checkSlashable } from "./checkers/slashable.ts";
-import { createMemoryStore } from "../support/memoryStore.ts";
+import { forkingCast } from "./committee.ts";
 import { World } from "./world.ts";
-import { isolatedCore, stopAll } from "../engine/support/isolatedCore.ts";
 
 /**
  * Committee 1 is validators 0 to 3. Validators 2 and 3 run twins and fork the chain. Committee 2 is 0, 1, 4 and 5, of

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 
 import { beginningOf } from "../../src/chain/beginning.ts";
 import { HEADERS_MAX } from "../../src/chain/question.ts";
-import type { AppliedResume } from "../../src/l1/l1View.ts";
+import type { AppliedResume } from "../../src/l1/follower/l1View.ts";
 import * as Genesis from "../../src/protocol/Genesis.ts";
 import * as Header from "../../src/protocol/Header.ts";
 import { CommitteeId, Epoch, Height } from "../../src/protocol/scalars.ts";

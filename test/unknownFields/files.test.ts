@@ -13,8 +13,8 @@ import { dropped, mined, newIntentRecord, newSlot } from "../../relayer/tx/trans
 import { toHex } from "../../src/codec/hex.ts";
 import { createNativeBls } from "../../src/crypto/blsNative.ts";
 import { hashBytes, keccakHash } from "../../src/crypto/hash.ts";
-import { readAddressBook, readRemoteBook } from "../../src/l1/addressBook.ts";
-import { encodeEventFile, readEventFile } from "../../src/l1/eventFile.ts";
+import { readAddressBook, readRemoteBook } from "../../src/l1/deployment/addressBook.ts";
+import { encodeEventFile, readEventFile } from "../../src/l1/follower/eventFile.ts";
 import { openChain } from "../../src/localnet/network.ts";
 import { SwapRecords } from "../../src/marketMaker/records.ts";
 import { parseRegistrationFile, signRegistration } from "../../src/node/registration.ts";

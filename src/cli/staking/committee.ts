@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 
-import { atOneBlock } from "../../l1/atOneBlock.ts";
+import { atOneBlock } from "../../l1/rpc/atOneBlock.ts";
 import { MEMBER_BYTES } from "../../protocol/Committee.ts";
 import { iso, penalty, when } from "../format.ts";
 import { columns, report, table } from "../report.ts";

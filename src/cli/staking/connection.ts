@@ -2,12 +2,12 @@ import { Option, type Command } from "commander";
 import { isError, type BaseWallet, type Signer } from "ethers";
 
 import type { Hex } from "../../codec/hex.ts";
-import { readAddressBook, type AddressBook } from "../../l1/addressBook.ts";
-import { genuineCode } from "../../l1/contractCode.ts";
 import { developmentTokenAt, stakeTableAt, type DevelopmentToken, type StakeTable } from "../../l1/contracts.ts";
-import { CREATION_UNKNOWN, requireGenuineContracts } from "../../l1/genuineContracts.ts";
-import type { L1Client } from "../../l1/l1Client.ts";
-import { staking } from "../../l1/staking.ts";
+import { readAddressBook, type AddressBook } from "../../l1/deployment/addressBook.ts";
+import { genuineCode } from "../../l1/deployment/contractCode.ts";
+import { CREATION_UNKNOWN, requireGenuineContracts } from "../../l1/deployment/genuineContracts.ts";
+import type { L1Client } from "../../l1/rpc/l1Client.ts";
+import { staking } from "../../l1/staking/staking.ts";
 import { connectTo, openWallet } from "../account.ts";
 import type { BrowserWallet } from "../browserWallet/browserWallet.ts";
 import { createToken, type Token } from "../format.ts";

@@ -1,7 +1,7 @@
 import { id, isCallException, Signature, toBeHex, zeroPadValue, type TransactionReceipt } from "ethers";
 
-import { allowanceOf, approvalOf, permitFor, type Spending } from "../../l1/allowance.ts";
-import { blockIfKept, readPastEvents } from "../../l1/pastEvents.ts";
+import { blockIfKept, readPastEvents } from "../../l1/rpc/pastEvents.ts";
+import { allowanceOf, approvalOf, permitFor, type Spending } from "../../l1/staking/allowance.ts";
 import { span } from "../../runtime/span.ts";
 import { explained, TransactionError } from "../account.ts";
 import { BrowserWalletError } from "../browserWallet/error.ts";

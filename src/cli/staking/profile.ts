@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 
-import { writeProfile, type Profile } from "../../l1/profile.ts";
+import { writeProfile, type Profile } from "../../l1/staking/profile.ts";
 import type { Account, AccountOptions } from "./connection.ts";
 import { addTransactionAction, type Plan } from "./transaction.ts";
 

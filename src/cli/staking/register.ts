@@ -3,11 +3,11 @@ import { readFileSync } from "node:fs";
 import { Option, type Command } from "commander";
 
 import { fromHex, toHex, type Hex } from "../../codec/hex.ts";
-import { decodeNetworkField } from "../../network/networkField.ts";
-import { openBls } from "../../node/openBls.ts";
-import { readAddressBook } from "../../l1/addressBook.ts";
 import { ConfigError } from "../../config/configTable.ts";
+import { readAddressBook } from "../../l1/deployment/addressBook.ts";
+import { decodeNetworkField } from "../../network/networkField.ts";
 import { readKeys } from "../../node/identity.ts";
+import { openBls } from "../../node/openBls.ts";
 import { parseRegistrationFile, signRegistration, type RegistrationFile } from "../../node/registration.ts";
 import { messageOf } from "../../runtime/errors.ts";
 import { writeFileDurably } from "../../storage/durableFile.ts";

@@ -1,8 +1,8 @@
 import type { Command } from "commander";
 import { getAddress } from "ethers";
 
-import { dueOf, isOpen, SLIPPAGE, type Due } from "../../l1/stakeRules.ts";
-import { sharesFor, type Ticket } from "../../l1/staking.ts";
+import { dueOf, isOpen, SLIPPAGE, type Due } from "../../l1/staking/stakeRules.ts";
+import { sharesFor, type Ticket } from "../../l1/staking/staking.ts";
 import { TransactionError } from "../account.ts";
 import { iso, when, type Token } from "../format.ts";
 import { l1Address, OptionError, recipientAddress, tokenAmount, whole } from "../options.ts";

@@ -1,6 +1,6 @@
 import { formatEther, getAddress } from "ethers";
 
-import { dueOf } from "../../l1/stakeRules.ts";
+import { dueOf } from "../../l1/staking/stakeRules.ts";
 import { ether, iso, when, type Token } from "../format.ts";
 import { table } from "../report.ts";
 import { busy } from "../terminal.ts";

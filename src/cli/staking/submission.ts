@@ -7,8 +7,8 @@ import {
   type TransactionResponse,
 } from "ethers";
 
-import { isL1Unavailable } from "../../l1/l1Errors.ts";
-import { awaitReceipt } from "../../l1/receipt.ts";
+import { isL1Unavailable } from "../../l1/rpc/l1Errors.ts";
+import { awaitReceipt } from "../../l1/rpc/receipt.ts";
 import { systemClock } from "../../runtime/clock.ts";
 import { aborted } from "../../runtime/timeLimit.ts";
 import { explained, requireSuccess, TransactionError } from "../account.ts";

@@ -1,5 +1,5 @@
-import { cut, fullPenaltyFrom, highestPenalty, WAD, type Due } from "../../l1/stakeRules.ts";
-import type { Terms, Validator } from "../../l1/staking.ts";
+import { cut, fullPenaltyFrom, highestPenalty, WAD, type Due } from "../../l1/staking/stakeRules.ts";
+import type { Terms, Validator } from "../../l1/staking/staking.ts";
 import { systemClock } from "../../runtime/clock.ts";
 import { span } from "../../runtime/span.ts";
 import { penalty, percent, when, type Token } from "../format.ts";

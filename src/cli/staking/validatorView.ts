@@ -1,6 +1,6 @@
-import { atOneBlock } from "../../l1/atOneBlock.ts";
-import { isOpen, type Yields } from "../../l1/stakeRules.ts";
-import { VALIDATORS_MAX, type Terms, type Validator, type YieldEstimate } from "../../l1/staking.ts";
+import { atOneBlock } from "../../l1/rpc/atOneBlock.ts";
+import { isOpen, type Yields } from "../../l1/staking/stakeRules.ts";
+import { VALIDATORS_MAX, type Terms, type Validator, type YieldEstimate } from "../../l1/staking/staking.ts";
 import { systemClock } from "../../runtime/clock.ts";
 import { aborted, timeLimit } from "../../runtime/timeLimit.ts";
 import { iso, penalty, percent, when, type Token } from "../format.ts";

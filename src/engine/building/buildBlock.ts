@@ -1,6 +1,8 @@
 import type { Hash } from "../../crypto/hash.ts";
 import { disperse, type Dispersal } from "../../dispersal/dispersal.ts";
+import type { L1View } from "../../l1/follower/l1View.ts";
 import * as Mempool from "../../mempool/mempool.ts";
+import { withHashes, type OpenedPayload } from "../../mempool/openPayload.ts";
 import type { BlockLimits, ClusterConfig } from "../../protocol/ClusterConfig.ts";
 import * as Epochs from "../../protocol/Epochs.ts";
 import * as HandoverIndex from "../../protocol/HandoverIndex.ts";
@@ -10,10 +12,8 @@ import * as NamespaceTable from "../../protocol/NamespaceTable.ts";
 import * as Payload from "../../protocol/Payload.ts";
 import { CommitteeId, FIRST_EPOCH, GENESIS_HEIGHT, Height, NO_COMMITTEE, type View } from "../../protocol/scalars.ts";
 import type { Clock } from "../../runtime/clock.ts";
-import type { L1View } from "../../l1/l1View.ts";
 import type { Members } from "../members.ts";
 import type { BlockBudget } from "./blockBudget.ts";
-import { withHashes, type OpenedPayload } from "../../mempool/openPayload.ts";
 
 /** `Payload.encode` adds these bytes for each namespace and for each transaction. */
 const BYTES_PER_NAMESPACE = 8 + 4;

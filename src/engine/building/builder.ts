@@ -2,7 +2,7 @@ import type { Event } from "../../consensus/input.ts";
 import type { Build, Finalized } from "../../consensus/output.ts";
 import type { State } from "../../consensus/state.ts";
 import type { Hash } from "../../crypto/hash.ts";
-import type { L1View } from "../../l1/l1View.ts";
+import type { L1View } from "../../l1/follower/l1View.ts";
 import type { LeaseBook } from "../../mempool/leases.ts";
 import type { HashedTransaction, Mempool } from "../../mempool/mempool.ts";
 import { keysOf, type OpenedPayload } from "../../mempool/openPayload.ts";

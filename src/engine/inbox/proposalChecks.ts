@@ -1,9 +1,9 @@
 import type { Hash } from "../../crypto/hash.ts";
+import type { L1View } from "../../l1/follower/l1View.ts";
 import type * as ClusterConfig from "../../protocol/ClusterConfig.ts";
 import * as Header from "../../protocol/Header.ts";
 import { FIRST_COMMITTEE, GENESIS_HEIGHT, type Epoch, type View } from "../../protocol/scalars.ts";
 import type { CancelTimer, Clock } from "../../runtime/clock.ts";
-import type { L1View } from "../../l1/l1View.ts";
 
 /** The maximum number of pending proposals. */
 export const CHECKS_MAX = 64;

@@ -1,6 +1,6 @@
 import { keccak256, type Wallet } from "ethers";
 
-import { quantity } from "../../l1/quantity.ts";
+import { quantity } from "../../l1/rpc/quantity.ts";
 import type { Rpc } from "../../opstack/rpc.ts";
 import { sleep, systemClock } from "../../runtime/clock.ts";
 import { keepNewest } from "../../runtime/keepNewest.ts";

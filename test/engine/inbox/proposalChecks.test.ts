@@ -2,13 +2,13 @@ import { describe, expect, it } from "vitest";
 
 import { ZERO_HASH } from "../../../src/crypto/hash.ts";
 import { CHECKS_MAX, ProposalChecks } from "../../../src/engine/inbox/proposalChecks.ts";
-import type { L1View } from "../../../src/l1/l1View.ts";
+import type { L1View } from "../../../src/l1/follower/l1View.ts";
 import * as Genesis from "../../../src/protocol/Genesis.ts";
 import * as Header from "../../../src/protocol/Header.ts";
 import { CommitteeId, Epoch, Height, View } from "../../../src/protocol/scalars.ts";
 import { quickConfig } from "../../simulation/world.ts";
-import { fixedL1 } from "../support/fixedL1.ts";
 import { manualClock, type ManualClock } from "../../support/manualClock.ts";
+import { fixedL1 } from "../support/fixedL1.ts";
 
 const config = quickConfig({ genesisTimeMs: 1_700_000_000_000, maxClockDriftMs: 400, maxAnchorLag: 3 });
 const genesis = Genesis.header(config);

@@ -1,5 +1,5 @@
 import { keccakHash } from "../../../src/crypto/hash.ts";
-import type { L1View } from "../../../src/l1/l1View.ts";
+import type { L1View } from "../../../src/l1/follower/l1View.ts";
 import type { Committee, Member } from "../../../src/protocol/Committee.ts";
 import { CommitteeId } from "../../../src/protocol/scalars.ts";
 

@@ -1,4 +1,4 @@
-import type { L1View } from "../../../src/l1/l1View.ts";
+import type { L1View } from "../../../src/l1/follower/l1View.ts";
 import { decode, encode, type Message } from "../../../src/mesh/message.ts";
 import type { MessageHandler, Peer, PeerId, PeerStatus } from "../../../src/network/transport.ts";
 import { Core, type CorePorts } from "../../../src/node/core.ts";
@@ -7,12 +7,12 @@ import { expectPresent } from "../../../src/runtime/assert.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
 import { systemRandom } from "../../../src/runtime/random.ts";
 import { currentThread } from "../../../src/runtime/workQueue.ts";
-import { createMemoryStore } from "../../support/memoryStore.ts";
 import { fakeBls } from "../../simulation/fakeBls.ts";
+import { manualClock, type ManualClock } from "../../support/manualClock.ts";
 import { memoryPayloads } from "../../support/memoryPayloads.ts";
+import { createMemoryStore } from "../../support/memoryStore.ts";
 import { fixedL1 } from "./fixedL1.ts";
 import { config, domain, members, peerOf, secrets } from "./fourMembers.ts";
-import { manualClock, type ManualClock } from "../../support/manualClock.ts";
 import { memoryJournal } from "./memoryJournal.ts";
 import { oneKey, plainSigner } from "./plainSigner.ts";
 

@@ -2,7 +2,7 @@ import { ZeroAddress } from "ethers";
 import { expect, it } from "vitest";
 
 import { probeProofs } from "../../../relayer/duties/proofProbe.ts";
-import type { L1Request } from "../../../src/l1/storageProof.ts";
+import type { L1Request } from "../../../src/l1/lightClient/storageProof.ts";
 
 /** Answers as reth does with this `--rpc.eth-proof-window`. */
 function rethWith(window: number, head: number): L1Request {

@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import type { AddressBook } from "../../../src/l1/addressBook.ts";
+import type { AddressBook } from "../../../src/l1/deployment/addressBook.ts";
 
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 const MAIN = join(ROOT, "relayer/main.ts");

@@ -1,9 +1,9 @@
 import { Wallet } from "ethers";
 import { z } from "zod";
 
-import { TxChain } from "../../../relayer/l1/txChain.ts";
 import { localSigner } from "../../../relayer/keys/localSigner.ts";
 import { classifyRevert } from "../../../relayer/l1/contractErrors.ts";
+import { TxChain } from "../../../relayer/l1/txChain.ts";
 import type { Chain } from "../../../relayer/tx/chain.ts";
 import { intentId, type Intent } from "../../../relayer/tx/intent.ts";
 import { localLock } from "../../../relayer/tx/keyLock.ts";
@@ -11,12 +11,12 @@ import { openLevelStore, type LevelStore } from "../../../relayer/tx/levelStore.
 import { Outbox } from "../../../relayer/tx/outbox.ts";
 import type { Signer } from "../../../relayer/tx/signer.ts";
 import { TxManager, type TxLimits, type TxObserver } from "../../../relayer/tx/txManager.ts";
-import { createL1Client } from "../../../src/l1/l1Client.ts";
+import { createL1Client } from "../../../src/l1/rpc/l1Client.ts";
 import { systemClock } from "../../../src/runtime/clock.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
+import { manualClock, type ManualClock } from "../../support/manualClock.ts";
 import { CHAIN_ID, startAnvil, type Anvil } from "./anvil.ts";
 import { temporaryFolder } from "./backends.ts";
-import { manualClock, type ManualClock } from "../../support/manualClock.ts";
 
 const GWEI = 1_000_000_000n;
 export const TARGET = "0x00000000000000000000000000000000000000aa";

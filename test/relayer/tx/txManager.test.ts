@@ -4,9 +4,9 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { localSigner } from "../../../relayer/keys/localSigner.ts";
 import { REVERTS_MAX } from "../../../relayer/tx/transitions.ts";
 import { ATTEMPTS_MAX, UNEXPLAINED_FOR_MS } from "../../../relayer/tx/txManager.ts";
-import { L1UnavailableError } from "../../../src/l1/l1Errors.ts";
-import { withOverrides } from "../support/withOverrides.ts";
+import { L1UnavailableError } from "../../../src/l1/rpc/l1Errors.ts";
 import { createTxWorld, LIMITS, REFUSING, SILENT, TARGET, type TxWorld } from "../support/txWorld.ts";
+import { withOverrides } from "../support/withOverrides.ts";
 
 const GWEI = 1_000_000_000n;
 

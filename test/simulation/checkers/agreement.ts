@@ -1,6 +1,6 @@
-import type { AppliedResume } from "../../../src/l1/l1View.ts";
-import { lineageOf } from "./lineage.ts";
+import type { AppliedResume } from "../../../src/l1/follower/l1View.ts";
 import type { Trace } from "../world.ts";
+import { lineageOf } from "./lineage.ts";
 import type { Violation } from "./violation.ts";
 
 /**

@@ -1,4 +1,4 @@
-import type { AppliedResume } from "../../../src/l1/l1View.ts";
+import type { AppliedResume } from "../../../src/l1/follower/l1View.ts";
 import type { StoredFact, Trace } from "../world.ts";
 
 /** Counts the resumes that a block descends from. Two blocks at one height may differ only if their counts do. */

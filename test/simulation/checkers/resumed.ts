@@ -1,6 +1,6 @@
-import type { ReadableNode } from "../../support/readable.ts";
-import type { AppliedResume } from "../../../src/l1/l1View.ts";
+import type { AppliedResume } from "../../../src/l1/follower/l1View.ts";
 import { Height } from "../../../src/protocol/scalars.ts";
+import type { ReadableNode } from "../../support/readable.ts";
 import type { Violation } from "./violation.ts";
 
 const SHIFT_INCREASE_MAX = 65_536n;

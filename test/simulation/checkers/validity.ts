@@ -1,11 +1,11 @@
 import { keccak_256 } from "@noble/hashes/sha3.js";
 import { TypedDataEncoder } from "ethers";
 
-import type { ReadableNode } from "../../support/readable.ts";
-import type { AppliedResume } from "../../../src/l1/l1View.ts";
+import type { AppliedResume } from "../../../src/l1/follower/l1View.ts";
 import type { ClusterConfig } from "../../../src/protocol/ClusterConfig.ts";
 import type { Header } from "../../../src/protocol/Header.ts";
 import type { Payload } from "../../../src/protocol/Payload.ts";
+import type { ReadableNode } from "../../support/readable.ts";
 import type { Violation } from "./violation.ts";
 
 type Height = Parameters<ReadableNode["blockAt"]>[0];

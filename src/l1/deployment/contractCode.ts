@@ -1,0 +1,44 @@
+import { readFileSync } from "node:fs";
+
+import { dataLength, type InterfaceAbi } from "ethers";
+import { z } from "zod";
+
+import type { Hex } from "../../codec/hex.ts";
+import { compiledPath, type ContractName } from "../contracts.ts";
+import { creationCodeOf } from "./creations.ts";
+import type { DeployedCode } from "./deployedCode.ts";
+import type { GenuineCode } from "./genuineContracts.ts";
+
+export const hexData = z.custom<Hex>((value) => typeof value === "string" && /^0x([0-9a-f]{2})*$/.test(value));
+export const places = z.array(z.object({ start: z.int(), length: z.int() }));
+const compiledSchema = z.object({
+  abi: z.custom<InterfaceAbi>((value) => Array.isArray(value)),
+  bytecode: hexData,
+  deployedBytecode: hexData,
+  /** The offsets of each immutable variable in the deployed code, keyed by its name. */
+  immutables: z.record(z.string(), places),
+});
+/** A contract's file in `contracts/compiled`. */
+export type Compiled = Readonly<z.output<typeof compiledSchema>>;
+
+export function readCompiled(name: ContractName): Compiled {
+  return compiledSchema.parse(JSON.parse(readFileSync(compiledPath(name), "utf8")));
+}
+
+/** Identifies this build's contracts. */
+export function genuineCode(): GenuineCode {
+  const stakeTable = readCompiled("StakeTable");
+  return {
+    deployed: {
+      StakeTable: deployedCodeOf(stakeTable),
+      Slasher: deployedCodeOf(readCompiled("Slasher")),
+      L1LightClient: deployedCodeOf(readCompiled("L1LightClient")),
+    },
+    stakeTableCreation: creationCodeOf(stakeTable.bytecode),
+  };
+}
+
+function deployedCodeOf({ deployedBytecode: code, immutables }: Compiled): DeployedCode {
+  // Deployed code ends with the same metadata as creation code.
+  return { ...creationCodeOf(code), length: dataLength(code), immutables };
+}
