@@ -35,7 +35,10 @@ function changedAt(path: string): number {
 
 async function bundle(entry: string): Promise<string> {
   // Imported lazily, so that an up-to-date build exits quickly.
-  const [{ build }, { genuineCode }] = await Promise.all([import("vite"), import("../src/l1/deployment/contractCode.ts")]);
+  const [{ build }, { genuineCode }] = await Promise.all([
+    import("vite"),
+    import("../src/l1/deployment/contractCode.ts"),
+  ]);
   const result = await build({
     configFile: false,
     root: PAGE,

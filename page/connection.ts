@@ -1,4 +1,4 @@
-import { requestTo, urlBelow } from "../src/runtime/httpAddress.ts";
+import { requestTo, urlBelow } from "../src/http/httpAddress.ts";
 import type { Choices } from "./chain/network.ts";
 import type { Session } from "./chain/session.ts";
 import { startWorker, type AskWallet, type Remote } from "./remote.ts";

@@ -1,9 +1,9 @@
 import { ConfigError, EXIT_CONFIG } from "../src/config/configTable.ts";
 import { AddressBookError } from "../src/l1/deployment/addressBook.ts";
 import { L1DataError, L1UnavailableError, L1WrongChainError } from "../src/l1/rpc/l1Errors.ts";
+import { SecretFileError } from "../src/program/secretFile.ts";
 import { codeOf, toError } from "../src/runtime/errors.ts";
 import { mayPass } from "../src/runtime/mayPass.ts";
-import { SecretFileError } from "../src/runtime/secretFile.ts";
 import { FileSystemError } from "../src/storage/fileSystem.ts";
 import { BackendError, BackendUnavailableError } from "./backends/backend.ts";
 import { FolderInUseError } from "./backends/folderLock.ts";

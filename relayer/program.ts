@@ -2,8 +2,8 @@ import { Command } from "commander";
 import { formatUnits } from "ethers";
 
 import { EXIT_CONFIG, flagName, redacted } from "../src/config/configTable.ts";
+import { displayUrl, requestTo, urlBelow } from "../src/http/httpAddress.ts";
 import { systemClock } from "../src/runtime/clock.ts";
-import { displayUrl, requestTo, urlBelow } from "../src/runtime/httpAddress.ts";
 import { jsonLogger } from "../src/runtime/logger.ts";
 import { checkConfig } from "./checkConfig.ts";
 import { readRelayerConfig, TABLE, type RelayerConfig } from "./config.ts";

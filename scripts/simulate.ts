@@ -3,9 +3,9 @@ import { text } from "node:stream/consumers";
 
 import { InvalidArgumentError } from "commander";
 
-import { countOption, whole, wholeNumber } from "../src/cli/options.ts";
-import { jsonLogger } from "../src/runtime/logger.ts";
 import { createNativeBls } from "../src/crypto/blsNative.ts";
+import { countOption, whole, wholeNumber } from "../src/program/options.ts";
+import { jsonLogger } from "../src/runtime/logger.ts";
 import type { Violation } from "../test/simulation/checkers/violation.ts";
 import { runFork } from "../test/simulation/forks.ts";
 import { firstNotice, SABOTAGES } from "../test/simulation/sabotage.ts";

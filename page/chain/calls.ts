@@ -1,7 +1,11 @@
 import { getAddress, isCallException, Signature, TypedDataEncoder, type TransactionResponse } from "ethers";
 
-import { checksumOf, type Checksum } from "../../src/l1/checksum.ts";
-import { ForeignContractsError, requireGenuineContracts, type GenuineCode } from "../../src/l1/deployment/genuineContracts.ts";
+import { checksumOf, type Checksum } from "../../src/crypto/checksum.ts";
+import {
+  ForeignContractsError,
+  requireGenuineContracts,
+  type GenuineCode,
+} from "../../src/l1/deployment/genuineContracts.ts";
 import { allowanceOf, approvalOf, permitFor, type Spending } from "../../src/l1/staking/allowance.ts";
 import { SLIPPAGE } from "../../src/l1/staking/stakeRules.ts";
 import { sharesFor } from "../../src/l1/staking/staking.ts";

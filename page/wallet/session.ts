@@ -1,4 +1,4 @@
-import type { PageMessage, View } from "../../src/cli/browserWallet/messages.ts";
+import type { PageMessage, View } from "../../src/api/walletMessages.ts";
 import { createStore } from "../store.ts";
 
 /** The state sent by the command. Undefined until its first message. */

@@ -1,5 +1,10 @@
 import type { Hash } from "../../src/crypto/hash.ts";
-import { adoptArguments, learnArguments, proveClient, type ProvenClient } from "../../src/l1/lightClient/remoteLightClient.ts";
+import {
+  adoptArguments,
+  learnArguments,
+  proveClient,
+  type ProvenClient,
+} from "../../src/l1/lightClient/remoteLightClient.ts";
 import type { L1Request } from "../../src/l1/lightClient/storageProof.ts";
 import { shouldAdopt, type Standing } from "../../src/lightclient/adoption.ts";
 import * as Checkpoint from "../../src/lightclient/checkpoint.ts";

@@ -3,10 +3,10 @@ import { join } from "node:path";
 
 import { toHex } from "../../src/codec/hex.ts";
 import { ConfigError } from "../../src/config/configTable.ts";
+import { readSecretFile, SecretFileError } from "../../src/program/secretFile.ts";
 import { codeOf, messageOf } from "../../src/runtime/errors.ts";
 import type { Logger } from "../../src/runtime/logger.ts";
 import type { Random } from "../../src/runtime/random.ts";
-import { readSecretFile, SecretFileError } from "../../src/runtime/secretFile.ts";
 import { writeFileDurably } from "../../src/storage/durableFile.ts";
 import type { RelayerConfig } from "../config.ts";
 import { discard } from "../discard.ts";

@@ -1,13 +1,13 @@
 import fastifyRateLimit from "@fastify/rate-limit";
 import fastify, { type FastifyInstance } from "fastify";
 
-import { listen } from "../../src/runtime/listen.ts";
+import { limitParsing } from "../../src/http/httpParsing.ts";
+import { listen } from "../../src/http/listen.ts";
 import type { Logger } from "../../src/runtime/logger.ts";
-import { limitParsing } from "../../src/runtime/httpParsing.ts";
-import { isAuthorized } from "./auth.ts";
-import type { DashboardOptions } from "./dashboard.ts";
 import type { Metrics } from "../metrics/metrics.ts";
 import type { Relayer } from "../relayer.ts";
+import { isAuthorized } from "./auth.ts";
+import type { DashboardOptions } from "./dashboard.ts";
 
 export interface HttpOptions {
   readonly relayer: Pick<Relayer, "need" | "checkReady" | "isActive" | "measure" | "retry" | "drain"> & {

@@ -1,6 +1,6 @@
 import { Transaction, Wallet, type BaseWallet } from "ethers";
 
-import { readSecretFile } from "../../src/runtime/secretFile.ts";
+import { readSecretFile } from "../../src/program/secretFile.ts";
 import { KeyError, type Signer, type UnsignedTransaction } from "../tx/signer.ts";
 
 /** Signs with a key held in this process's memory. */

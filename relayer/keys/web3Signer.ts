@@ -1,10 +1,10 @@
 import { getAddress, Transaction } from "ethers";
 import { z } from "zod";
 
-import { readBoundedText } from "../../src/runtime/boundedBody.ts";
+import { readBoundedText } from "../../src/http/boundedBody.ts";
+import { requestTo, withoutSecrets } from "../../src/http/httpAddress.ts";
 import { sleep, type Clock } from "../../src/runtime/clock.ts";
 import { codeOf } from "../../src/runtime/errors.ts";
-import { requestTo, withoutSecrets } from "../../src/runtime/httpAddress.ts";
 import { KeyError, SignerUnavailableError, type UnsignedTransaction } from "../tx/signer.ts";
 import type { CheckedSigner } from "./checkedSigner.ts";
 import { toTransaction } from "./localSigner.ts";

@@ -1,6 +1,6 @@
+import { endpointName } from "../../src/http/endpointNames.ts";
 import type { CancelTimer, Clock } from "../../src/runtime/clock.ts";
 import type { Logger } from "../../src/runtime/logger.ts";
-import { endpointName } from "../../src/runtime/endpointNames.ts";
 
 export interface HeadHintsOptions {
   /** `ws://` or `wss://` addresses of L1 nodes. */

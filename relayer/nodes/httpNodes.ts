@@ -1,13 +1,13 @@
 import type * as z from "zod";
 
+import { toHex } from "../../src/codec/hex.ts";
+import { endpointName } from "../../src/http/endpointNames.ts";
 import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
 import { isInHistory } from "../../src/lightclient/proofs.ts";
-import { toHex } from "../../src/codec/hex.ts";
 import * as Header from "../../src/protocol/Header.ts";
 import * as Resume from "../../src/protocol/Resume.ts";
 import { Epoch } from "../../src/protocol/scalars.ts";
 import { sleep, systemClock, type Clock } from "../../src/runtime/clock.ts";
-import { endpointName } from "../../src/runtime/endpointNames.ts";
 import { messageOf } from "../../src/runtime/errors.ts";
 import type { Logger } from "../../src/runtime/logger.ts";
 import * as Questions from "../../src/sdk/endpoints.ts";

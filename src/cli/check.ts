@@ -2,14 +2,14 @@ import type { Command } from "commander";
 
 import { redacted } from "../config/configTable.ts";
 import { readAddressBook } from "../l1/deployment/addressBook.ts";
-import { checkDeployment, readClusterFile } from "../node/clusterFile.ts";
+import { checkDeployment, readClusterFile } from "../l1/deployment/clusterFile.ts";
 import { openTransportKey, readKeys, readSignerAddress } from "../node/identity.ts";
 import { NODE_FIELDS, readNodeConfig } from "../node/nodeConfig.ts";
 import { openBls } from "../node/openBls.ts";
+import { addSettings, sourcesOf } from "../program/options.ts";
+import { print } from "../program/terminal.ts";
 import * as Genesis from "../protocol/Genesis.ts";
-import { addSettings, sourcesOf } from "./options.ts";
 import { addJsonOption, report, type ReportOptions } from "./report.ts";
-import { print } from "./terminal.ts";
 
 /** `crema genesis` and `crema config` check configuration files. */
 export function addChecks(program: Command): void {

@@ -2,15 +2,15 @@ import type { Command } from "commander";
 
 import { toHex } from "../codec/hex.ts";
 import { keyHash } from "../crypto/bls.ts";
+import { readClusterFile } from "../l1/deployment/clusterFile.ts";
 import { openBls } from "../node/openBls.ts";
-import { readClusterFile } from "../node/clusterFile.ts";
+import { readPasswordFile } from "../program/keystore.ts";
+import { busy } from "../program/terminal.ts";
 import * as Genesis from "../protocol/Genesis.ts";
 import { systemRandom } from "../runtime/random.ts";
-import { readPasswordFile } from "../signer/keystore.ts";
 import { createValidatorKeys } from "../signer/validatorKeys.ts";
 import { nodeFileSystem } from "../storage/nodeFileSystem.ts";
 import { addJsonOption, report, table, type ReportOptions } from "./report.ts";
-import { busy } from "./terminal.ts";
 
 interface Options extends ReportOptions {
   readonly keyDir: string;

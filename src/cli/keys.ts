@@ -2,12 +2,14 @@ import { readFileSync, rmSync, statSync } from "node:fs";
 
 import { Argument, type Command } from "commander";
 
-import { ConfigError } from "../config/configTable.ts";
 import { toHex } from "../codec/hex.ts";
+import { ConfigError } from "../config/configTable.ts";
 import { keyHash } from "../crypto/bls.ts";
-import { readClusterFile } from "../node/clusterFile.ts";
+import { readClusterFile } from "../l1/deployment/clusterFile.ts";
 import { configured, openDirectory } from "../node/identity.ts";
 import { openBls } from "../node/openBls.ts";
+import { wholeNumber } from "../program/options.ts";
+import { busy } from "../program/terminal.ts";
 import * as Genesis from "../protocol/Genesis.ts";
 import { Epoch } from "../protocol/scalars.ts";
 import { messageOf } from "../runtime/errors.ts";
@@ -22,9 +24,7 @@ import {
 import { addTransportKey, addVotingKey } from "../signer/validatorKeys.ts";
 import { writeFileDurably } from "../storage/durableFile.ts";
 import { nodeFileSystem } from "../storage/nodeFileSystem.ts";
-import { wholeNumber } from "./options.ts";
 import { addJsonOption, report, type ReportOptions } from "./report.ts";
-import { busy } from "./terminal.ts";
 
 interface Options extends ReportOptions {
   readonly keyDir: string;

@@ -1,17 +1,17 @@
 import type { Command } from "commander";
 
+import { connectTo } from "../l1/account.ts";
 import { readAddressBook } from "../l1/deployment/addressBook.ts";
 import { encodeEventFile, readEventFile, type EventFile } from "../l1/follower/eventFile.ts";
 import { emptyReading, readingOf, readUpTo, type Reading, type ReadingOptions } from "../l1/follower/reading.ts";
 import { HISTORY_REMEDY, isHistoryGone, L1HistoryError } from "../l1/rpc/history.ts";
 import { L1DataError } from "../l1/rpc/l1Errors.ts";
+import { OptionError } from "../program/options.ts";
+import { busy, printNotice } from "../program/terminal.ts";
 import { messageOf } from "../runtime/errors.ts";
 import { writeFileDurably } from "../storage/durableFile.ts";
-import { connectTo } from "./account.ts";
-import { OptionError } from "./options.ts";
 import { report, type Report } from "./report.ts";
 import { addL1Options, type L1Options } from "./staking/connection.ts";
-import { busy, printNotice } from "./terminal.ts";
 
 /** `crema l1-snapshot`: the contracts' events in a file, for nodes whose L1 endpoints have dropped them. */
 export function addL1Snapshot(program: Command): void {

@@ -2,7 +2,7 @@
 import { useCompileCache } from "../runtime/compileCache.ts";
 
 useCompileCache();
-const { reportFailure } = await import("./failure.ts");
+const { reportFailure } = await import("../program/failure.ts");
 try {
   const { createProgram } = await import("./program.ts");
   await createProgram().parseAsync();

@@ -1,10 +1,10 @@
 import type { Command } from "commander";
 
+import { openWallet } from "../l1/account.ts";
 import { MARKET_MAKER_FIELDS, readMarketMakerConfig } from "../marketMaker/config.ts";
 import { runMarketMaker } from "../marketMaker/run.ts";
-import { openWallet } from "./account.ts";
-import { addSettings, sourcesOf } from "./options.ts";
-import { runUntilStopped } from "./service.ts";
+import { addSettings, sourcesOf } from "../program/options.ts";
+import { runUntilStopped } from "../program/service.ts";
 
 /** `crema market-maker`: offers token swaps between two chains. */
 export function addMarketMaker(program: Command): void {

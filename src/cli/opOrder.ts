@@ -4,8 +4,8 @@ import { ORDERING_FIELDS, readOrderingConfig } from "../opstack/ordering/config.
 import { runOrdering } from "../opstack/ordering/run.ts";
 import { readTagsConfig, TAGS_FIELDS } from "../opstack/tags/config.ts";
 import { runTags } from "../opstack/tags/run.ts";
-import { addSettings, sourcesOf } from "./options.ts";
-import { runUntilStopped } from "./service.ts";
+import { addSettings, sourcesOf } from "../program/options.ts";
+import { runUntilStopped } from "../program/service.ts";
 
 /** `crema op-order`: lets the committee order the transactions of an OP Stack chain. */
 export function addOpOrder(program: Command): void {

@@ -3,18 +3,18 @@ import type { Command } from "commander";
 
 import { toHex } from "../codec/hex.ts";
 import { ConfigError } from "../config/configTable.ts";
+import { openWallet } from "../l1/account.ts";
 import { readSignerConfig, SIGNER_FIELDS } from "../opstack/bond/config.ts";
 import { bondKey, runBondSigner } from "../opstack/bond/program.ts";
 import { createSigningRecord } from "../opstack/bond/signingRecord.ts";
+import { addSettings, sourcesOf, wholeNumber } from "../program/options.ts";
+import { runUntilStopped } from "../program/service.ts";
 import { NamespaceId } from "../protocol/scalars.ts";
 import { isPathError, messageOf } from "../runtime/errors.ts";
 import { systemRandom } from "../runtime/random.ts";
 import { writeFileDurably } from "../storage/durableFile.ts";
 import { nodeFileSystem } from "../storage/nodeFileSystem.ts";
-import { openWallet } from "./account.ts";
-import { addSettings, sourcesOf, wholeNumber } from "./options.ts";
 import { addJsonOption, report, type ReportOptions } from "./report.ts";
-import { runUntilStopped } from "./service.ts";
 
 /** `crema op-signer`: signs confirmed blocks of an OP Stack chain for its sequencer's bond. */
 export function addOpSigner(program: Command): void {

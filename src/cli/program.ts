@@ -1,8 +1,8 @@
 import { Command } from "commander";
 
 import { EXIT_CONFIG } from "../config/configTable.ts";
+import { print } from "../program/terminal.ts";
 import { addChecks } from "./check.ts";
-import { addCommittee } from "./staking/committee.ts";
 import { addExamples } from "./examples.ts";
 import { addHealth, addMembers } from "./health.ts";
 import { addKeygen } from "./keygen.ts";
@@ -12,16 +12,16 @@ import { addMarketMaker } from "./marketMaker.ts";
 import { addOpOrder, addOpTags } from "./opOrder.ts";
 import { addOpSidecar } from "./opSidecar.ts";
 import { addOpSigner } from "./opSigner.ts";
-import { addRegister } from "./staking/register.ts";
 import { toJson } from "./report.ts";
 import { addResume } from "./resume.ts";
 import { addRun } from "./run.ts";
-import { addSeat } from "./staking/seat.ts";
 import { addSigner } from "./signer.ts";
+import { addCommittee } from "./staking/committee.ts";
+import { addRegister } from "./staking/register.ts";
+import { addSeat } from "./staking/seat.ts";
 import { addStake } from "./staking/stake.ts";
-import { addStatus } from "./status.ts";
-import { print } from "./terminal.ts";
 import { addValidator } from "./staking/validator.ts";
+import { addStatus } from "./status.ts";
 
 export function createProgram(): Command {
   const program = new Command("crema")

@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 
-import { print } from "./terminal.ts";
+import { print } from "../program/terminal.ts";
 
 /** Narrower columns are harder to read than long lines. */
 const SENTENCE_MIN = 40;

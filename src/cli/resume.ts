@@ -2,9 +2,9 @@ import type { Command } from "commander";
 
 import type { ResumeRefusal } from "../api/nodeQueries.ts";
 import { AdminError, requestResumeSignature } from "../node/adminSocket.ts";
+import { lineWidth, printNotice } from "../program/terminal.ts";
 import { confirm } from "./confirm.ts";
 import { addJsonOption, paragraphs, report, type ReportOptions } from "./report.ts";
-import { lineWidth, printNotice } from "./terminal.ts";
 
 interface Options extends ReportOptions {
   readonly dataDir: string;

@@ -4,9 +4,9 @@ import type { Command } from "commander";
 
 import { createNode } from "../node/createNode.ts";
 import { NODE_FIELDS, readNodeConfig } from "../node/nodeConfig.ts";
+import { addSettings, sourcesOf } from "../program/options.ts";
+import { runNode } from "../program/service.ts";
 import { ConfigError } from "../runtime/configError.ts";
-import { addSettings, sourcesOf } from "./options.ts";
-import { runNode } from "./service.ts";
 
 /** `crema run` and `crema observer run`. */
 export function addRun(program: Command): void {

@@ -1,9 +1,9 @@
 import type { Command } from "commander";
 
 import { allowResume, readSignerConfig, runSigner, SIGNER_PROCESS_FIELDS } from "../node/signerProcess.ts";
-import { addSettings, sourcesOf } from "./options.ts";
+import { addSettings, sourcesOf } from "../program/options.ts";
+import { runUntilStopped } from "../program/service.ts";
 import { addJsonOption, report, type ReportOptions } from "./report.ts";
-import { runUntilStopped } from "./service.ts";
 
 interface Resume extends ReportOptions {
   readonly keyDir: string;

@@ -1,8 +1,8 @@
 import type { Command } from "commander";
 
-import { readBoundedText } from "../runtime/boundedBody.ts";
-import { displayUrl, requestTo, urlBelow, withoutSecrets } from "../runtime/httpAddress.ts";
-import { print } from "./terminal.ts";
+import { readBoundedText } from "../http/boundedBody.ts";
+import { displayUrl, requestTo, urlBelow, withoutSecrets } from "../http/httpAddress.ts";
+import { print } from "../program/terminal.ts";
 
 const TIMEOUT_MS = 5_000;
 const BODY_BYTES_MAX = 64 * 1024;

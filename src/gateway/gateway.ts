@@ -1,15 +1,15 @@
 import { Registry } from "@prometheus-io/client";
 
 import { payloadReader } from "../chain/payloadFiles.ts";
-import { createApi } from "./http/server.ts";
+import { listen } from "../http/listen.ts";
 import type { Clock } from "../runtime/clock.ts";
 import { toError } from "../runtime/errors.ts";
-import { listen } from "../runtime/listen.ts";
 import type { Logger } from "../runtime/logger.ts";
-import { nodeFileSystem } from "../storage/nodeFileSystem.ts";
 import { measureProcess } from "../runtime/processMetrics.ts";
+import { nodeFileSystem } from "../storage/nodeFileSystem.ts";
 import { Archive } from "./archive.ts";
 import { Follower } from "./follower.ts";
+import { createApi } from "./http/server.ts";
 import { measureLag } from "./lagMetrics.ts";
 import type { GatewaySettings, NodeLink } from "./link.ts";
 import { readPage } from "./pageFile.ts";

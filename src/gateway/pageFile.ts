@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 
 import { keccakHash } from "../crypto/hash.ts";
-import type { Page } from "./http/page.ts";
+import type { Page } from "../http/page.ts";
 
 /** Reads a page built by `page/build.ts`, or returns undefined if it has not been built. */
 export function readPage(name: "index.html" | "wallet.html"): Page | undefined {

@@ -3,7 +3,7 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { gunzipSync } from "node:zlib";
 
-import { createRpc, type Rpc } from "../opstack/rpc.ts";
+import { createRpc, type Rpc } from "../http/rpcClient.ts";
 import { sleep, systemClock } from "../runtime/clock.ts";
 import { writeFileDurably } from "../storage/durableFile.ts";
 import { L1_BLOCK_SECONDS } from "./localCluster.ts";

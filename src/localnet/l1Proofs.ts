@@ -1,6 +1,6 @@
 import type { Wallet } from "ethers";
 
-import { mined } from "../cli/account.ts";
+import { mined } from "../l1/account.ts";
 import { confirmationVerifierAt } from "../l1/contracts.ts";
 import type { AddressBook } from "../l1/deployment/addressBook.ts";
 import { sleep, systemClock } from "../runtime/clock.ts";

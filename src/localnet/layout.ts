@@ -2,7 +2,7 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } fr
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 
-import { readClusterFile } from "../node/clusterFile.ts";
+import { readClusterFile } from "../l1/deployment/clusterFile.ts";
 import type * as ClusterConfig from "../protocol/ClusterConfig.ts";
 import { writeFileDurably } from "../storage/durableFile.ts";
 import { CLUSTER_NAME } from "./localCluster.ts";

@@ -1,6 +1,6 @@
 import { MaxUint256 } from "ethers";
 
-import { mined } from "../cli/account.ts";
+import { mined } from "../l1/account.ts";
 import { developmentTokenAt, leasesAt } from "../l1/contracts.ts";
 import type { AddressBook } from "../l1/deployment/addressBook.ts";
 import type { RpcProvider } from "../l1/rpc/rpcProvider.ts";

@@ -1,9 +1,9 @@
 import { Command, Option } from "commander";
 
-import { reportFailure } from "../cli/failure.ts";
-import { OptionError, whole } from "../cli/options.ts";
-import { BLOCKS_MAX, L1_FORKS, VALIDATORS_MAX, VALIDATORS_MIN, type L1Fork } from "./options.ts";
+import { reportFailure } from "../program/failure.ts";
+import { OptionError, whole } from "../program/options.ts";
 import { findBinaries } from "./opStack/binaries.ts";
+import { BLOCKS_MAX, L1_FORKS, VALIDATORS_MAX, VALIDATORS_MIN, type L1Fork } from "./options.ts";
 import { runLocalNetwork } from "./run.ts";
 import { UNBONDING_SECONDS_MAX } from "./visitors.ts";
 

@@ -2,8 +2,8 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 
 import { readAddressBook, type AddressBook } from "../l1/deployment/addressBook.ts";
+import { readClusterFile } from "../l1/deployment/clusterFile.ts";
 import { createL1Client, type L1Client } from "../l1/rpc/l1Client.ts";
-import { readClusterFile } from "../node/clusterFile.ts";
 import { openBls } from "../node/openBls.ts";
 import type { ClusterConfig } from "../protocol/ClusterConfig.ts";
 import type { NamespaceId } from "../protocol/scalars.ts";

@@ -1,6 +1,6 @@
 import { parseEther, Wallet, type JsonRpcSigner } from "ethers";
 
-import { mined } from "../cli/account.ts";
+import { mined } from "../l1/account.ts";
 import { developmentTokenAt, stakeTableAt, type StakeTable } from "../l1/contracts.ts";
 import type { AddressBook } from "../l1/deployment/addressBook.ts";
 import type { RpcProvider } from "../l1/rpc/rpcProvider.ts";

@@ -2,7 +2,7 @@ import { join } from "node:path";
 
 import { getBytes, HDNodeWallet, hexlify, parseEther, toBeHex } from "ethers";
 
-import { mined } from "../cli/account.ts";
+import { mined } from "../l1/account.ts";
 import { developmentTokenAt, stakeTableAt } from "../l1/contracts.ts";
 import { readCompiled } from "../l1/deployment/contractCode.ts";
 import { sleep, systemClock } from "../runtime/clock.ts";

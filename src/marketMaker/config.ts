@@ -12,7 +12,7 @@ import {
   type Values,
 } from "../config/configTable.ts";
 import { httpUrl, integer, list, optional, port, text } from "../config/fieldParsers.ts";
-import { LEASE_RELATION, SHARED_FIELDS } from "../opstack/sharedSettings.ts";
+import { LEASE_RELATION, SHARED_FIELDS } from "../program/sharedSettings.ts";
 
 const CHAINS_MAX = 16;
 const PAIRS_MAX = 256;

@@ -4,12 +4,12 @@ import * as z from "zod";
 import type { Hex } from "../codec/hex.ts";
 import { ConfigError } from "../config/configTable.ts";
 import type { Hash } from "../crypto/hash.ts";
-import { callFor, type RpcClient } from "../opstack/rpc.ts";
+import { callFor, type RpcClient } from "../http/rpcClient.ts";
 import { expectPresent } from "../runtime/assert.ts";
 import type { Clock } from "../runtime/clock.ts";
 import type { Logger } from "../runtime/logger.ts";
-import type { CheckpointSource } from "../sdk/l1Proof.ts";
 import { lightClientCheckpoints } from "../sdk/l1Checkpoints.ts";
+import type { CheckpointSource } from "../sdk/l1Proof.ts";
 import {
   addressOf,
   CLIENT_AGE_MAX,

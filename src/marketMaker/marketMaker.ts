@@ -1,7 +1,7 @@
 import type { Hex } from "../codec/hex.ts";
 import { keccakHash, type Hash } from "../crypto/hash.ts";
 import type { Confirmation } from "../lightclient/confirmation.ts";
-import { staleCrema } from "../opstack/problems.ts";
+import { staleCrema } from "../program/problems.ts";
 import * as HandoverIndex from "../protocol/HandoverIndex.ts";
 import { Height } from "../protocol/scalars.ts";
 import { expectPresent } from "../runtime/assert.ts";

@@ -2,11 +2,11 @@ import { readFile } from "node:fs/promises";
 
 import * as z from "zod";
 
-import type { Problems } from "../opstack/problems.ts";
-import { readBoundedText } from "../runtime/boundedBody.ts";
+import { readBoundedText } from "../http/boundedBody.ts";
+import { requestTo } from "../http/httpAddress.ts";
+import type { Problems } from "../program/problems.ts";
 import { sleep, type Clock } from "../runtime/clock.ts";
 import { reasonOf } from "../runtime/errors.ts";
-import { requestTo } from "../runtime/httpAddress.ts";
 import { isAborted } from "../runtime/timeLimit.ts";
 import { decimal, PRICE_DECIMALS, type PairConfig } from "./config.ts";
 

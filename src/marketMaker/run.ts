@@ -1,13 +1,13 @@
 import { toHex, fromHex } from "../codec/hex.ts";
 import { ConfigError } from "../config/configTable.ts";
 import { createNativeBls } from "../crypto/blsNative.ts";
-import { Problems, READING_CREMA } from "../opstack/problems.ts";
-import { createRpc } from "../opstack/rpc.ts";
-import { readLeases } from "../opstack/secrets.ts";
+import { listen } from "../http/listen.ts";
+import { createRpc } from "../http/rpcClient.ts";
 import { onceSynced, untilAnswered, type StartupPorts } from "../opstack/startup.ts";
+import { Problems, READING_CREMA } from "../program/problems.ts";
+import { readLeases } from "../program/secrets.ts";
 import * as HandoverIndex from "../protocol/HandoverIndex.ts";
 import { sleep, systemClock } from "../runtime/clock.ts";
-import { listen } from "../runtime/listen.ts";
 import type { Logger } from "../runtime/logger.ts";
 import { systemRandom } from "../runtime/random.ts";
 import { aborted, isAborted } from "../runtime/timeLimit.ts";

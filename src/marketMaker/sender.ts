@@ -2,8 +2,8 @@ import type { BaseWallet } from "ethers";
 import * as z from "zod";
 
 import type { Hex } from "../codec/hex.ts";
+import { callFor, isRpcError, RpcRefusedError, type Rpc } from "../http/rpcClient.ts";
 import { faultOf, type RpcFault } from "../l1/rpc/rpcErrors.ts";
-import { callFor, isRpcError, RpcRefusedError, type Rpc } from "../opstack/rpc.ts";
 import type { Logger } from "../runtime/logger.ts";
 import { withGasMargin } from "../sdk/swapContract.ts";
 

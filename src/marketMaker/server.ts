@@ -2,9 +2,9 @@ import rateLimit from "@fastify/rate-limit";
 import { formatUnits } from "ethers";
 import fastify, { type FastifyInstance, type FastifyReply } from "fastify";
 
-import { limitConnections } from "../gateway/http/connections.ts";
-import { allowCrossOrigin } from "../gateway/http/crossOrigin.ts";
 import { PROBLEM_MEDIA_TYPE, retryAfterSeconds } from "../gateway/http/problem.ts";
+import { limitConnections } from "../http/connections.ts";
+import { allowCrossOrigin } from "../http/crossOrigin.ts";
 import type { Logger } from "../runtime/logger.ts";
 import type { Swap } from "../sdk/swapContract.ts";
 import { parseQuoteRequest, swapToJson, type SignedQuoteRequest } from "../sdk/swapQuote.ts";

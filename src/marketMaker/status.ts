@@ -1,7 +1,7 @@
 import { formatEther, formatUnits } from "ethers";
 import fastify, { type FastifyInstance } from "fastify";
 
-import { addStatusRoutes } from "../opstack/statusRoutes.ts";
+import { addStatusRoutes } from "../http/statusRoutes.ts";
 import type { PairConfig } from "./config.ts";
 import type { EscrowChain } from "./escrowChain.ts";
 import type { MarketMaker } from "./marketMaker.ts";

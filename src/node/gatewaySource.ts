@@ -3,11 +3,11 @@ import * as z from "zod";
 import { decodeAnswer, encodeQuestion } from "../chain/question.ts";
 import { DecodeError } from "../codec/reader.ts";
 import { QUESTIONS_PATH } from "../gateway/http/questions.ts";
+import { readBoundedBytes, readBoundedText } from "../http/boundedBody.ts";
+import { displayUrl, requestTo, urlBelow, withoutSecrets } from "../http/httpAddress.ts";
 import { messageBytesMax } from "../mesh/message.ts";
 import type { BlockLimits } from "../protocol/ClusterConfig.ts";
-import { readBoundedBytes, readBoundedText } from "../runtime/boundedBody.ts";
 import { codeOf, messageOf } from "../runtime/errors.ts";
-import { displayUrl, requestTo, urlBelow, withoutSecrets } from "../runtime/httpAddress.ts";
 import type { Logger } from "../runtime/logger.ts";
 import type { Source } from "../sync/fetcher.ts";
 

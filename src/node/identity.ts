@@ -1,11 +1,11 @@
 import { ConfigError } from "../config/configTable.ts";
 import type { Bls } from "../crypto/bls.ts";
 import type { Hash } from "../crypto/hash.ts";
+import { KeystoreError, readPasswordFile } from "../program/keystore.ts";
 import type { Domain } from "../protocol/Domain.ts";
 import type { Clock } from "../runtime/clock.ts";
 import type { Logger } from "../runtime/logger.ts";
 import type { Random } from "../runtime/random.ts";
-import { KeystoreError, readPasswordFile } from "../signer/keystore.ts";
 import { openLocalKeys, type LocalKeys } from "../signer/localKeys.ts";
 import { InterchangeError } from "../signer/protectionInterchange.ts";
 import { ProtectionRecordError } from "../signer/recordFiles.ts";

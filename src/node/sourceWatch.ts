@@ -1,7 +1,7 @@
 import type { Hash } from "../crypto/hash.ts";
+import { endpointName } from "../http/endpointNames.ts";
 import type { BlockLimits } from "../protocol/ClusterConfig.ts";
 import type { CancelTimer, Clock } from "../runtime/clock.ts";
-import { endpointName } from "../runtime/endpointNames.ts";
 import { every } from "../runtime/every.ts";
 import type { Logger } from "../runtime/logger.ts";
 import { timeLimit } from "../runtime/timeLimit.ts";

@@ -1,12 +1,12 @@
 import * as z from "zod";
 
+import { callFor, isRpcError, type Rpc } from "../http/rpcClient.ts";
+import type { Problems } from "../program/problems.ts";
 import { sleep, type Clock } from "../runtime/clock.ts";
 import { ConfigError } from "../runtime/configError.ts";
 import { isAborted } from "../runtime/timeLimit.ts";
 import { isTransient } from "../sdk/errors.ts";
 import { quantity } from "./payload.ts";
-import type { Problems } from "./problems.ts";
-import { callFor, isRpcError, type Rpc } from "./rpc.ts";
 
 const RETRY_MS = 1_000;
 /** A node whose newest block is older than this may still be syncing. `eth_syncing` is false until a node has found peers. */

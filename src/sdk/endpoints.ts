@@ -1,13 +1,13 @@
 import type * as z from "zod";
 
-import type { Hash } from "../crypto/hash.ts";
-import * as Wire from "../api/wire.ts";
-import * as Views from "../api/views.ts";
 import type { FinalizationQuery } from "../api/nodeQueries.ts";
-import type { CommitteeId, Epoch, Height, NamespaceId } from "../protocol/scalars.ts";
 import { formatLeaseUse } from "../api/scalars.ts";
+import * as Views from "../api/views.ts";
+import * as Wire from "../api/wire.ts";
+import type { Hash } from "../crypto/hash.ts";
+import { urlBelow } from "../http/httpAddress.ts";
+import type { CommitteeId, Epoch, Height, NamespaceId } from "../protocol/scalars.ts";
 import type { LeaseUse } from "../protocol/Transaction.ts";
-import { urlBelow } from "../runtime/httpAddress.ts";
 import type { Request } from "./transport.ts";
 
 /** The requests that the SDK sends, with the schemas of their responses. A test compares them with the API's routes. */

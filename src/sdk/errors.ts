@@ -1,8 +1,8 @@
 import type { Problem } from "../api/views.ts";
 import type { Hash } from "../crypto/hash.ts";
+import { displayUrl } from "../http/httpAddress.ts";
 import type { ConfirmationFault } from "../lightclient/confirmation.ts";
 import type { CommitteeId, Epoch, Height } from "../protocol/scalars.ts";
-import { displayUrl } from "../runtime/httpAddress.ts";
 
 /** Base class of all SDK errors with an external cause. Compare `name` if two copies of the SDK may be loaded. */
 export abstract class SdkError extends Error {}

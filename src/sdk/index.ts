@@ -28,7 +28,12 @@ export {
   type RemoteArguments,
   type RemoteArgumentsOptions,
 } from "./remoteArguments.ts";
-export { readKeyFiles, type InstallArguments, type KeyFile, type KeyFileSource } from "../l1/lightClient/installation.ts";
+export {
+  readKeyFiles,
+  type InstallArguments,
+  type KeyFile,
+  type KeyFileSource,
+} from "../l1/lightClient/installation.ts";
 export type { AdoptArguments, LearnArguments } from "../l1/lightClient/remoteLightClient.ts";
 export { confirmedTransaction, type ConfirmedTransaction, type FinalBlock } from "../lightclient/l1Proofs.ts";
 export {

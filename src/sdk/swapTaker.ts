@@ -1,14 +1,14 @@
 import { toQuantity, type Interface } from "ethers";
 import * as z from "zod";
 
+import * as Views from "../api/views.ts";
 import type { Hex } from "../codec/hex.ts";
 import { toHash, type Hash } from "../crypto/hash.ts";
-import * as Views from "../api/views.ts";
+import { readBoundedText } from "../http/boundedBody.ts";
+import { requestTo, urlBelow, withoutSecrets } from "../http/httpAddress.ts";
 import type { CommitteeId } from "../protocol/scalars.ts";
-import { readBoundedText } from "../runtime/boundedBody.ts";
-import { reasonOf } from "../runtime/errors.ts";
-import { requestTo, urlBelow, withoutSecrets } from "../runtime/httpAddress.ts";
 import { sleep, systemClock } from "../runtime/clock.ts";
+import { reasonOf } from "../runtime/errors.ts";
 import type { Client } from "./client.ts";
 import { withDeadline } from "./deadline.ts";
 import { EndpointsError, ProblemError, TimeoutError } from "./errors.ts";

@@ -1,8 +1,8 @@
 import * as z from "zod";
 
 import * as Views from "../api/views.ts";
+import { requestTo, urlBelow, withoutSecrets } from "../http/httpAddress.ts";
 import { sleep, type Clock } from "../runtime/clock.ts";
-import { requestTo, urlBelow, withoutSecrets } from "../runtime/httpAddress.ts";
 import { EndpointsError, isBusy, PendingError, ProblemError, SdkError, VerificationError } from "./errors.ts";
 import { race, type Attempt, type Failure, type Verdict } from "./race.ts";
 

@@ -2,9 +2,9 @@ import { z } from "zod";
 
 import type { Bls } from "../crypto/bls.ts";
 import type { Hash } from "../crypto/hash.ts";
+import { decryptKey, KeystoreError, readKeyText, writeKeyFile } from "../program/keystore.ts";
 import type { Epoch } from "../protocol/scalars.ts";
 import type { FileSystem } from "../storage/fileSystem.ts";
-import { decryptKey, KeystoreError, readKeyText, writeKeyFile } from "./keystore.ts";
 import { exportProtection, importProtection, parseJson } from "./protectionInterchange.ts";
 import { createProtectionRecord, openProtectionRecord } from "./protectionRecord.ts";
 import { isLost, ProtectionRecordError } from "./recordFiles.ts";

@@ -1,10 +1,10 @@
 import type { Bls } from "../crypto/bls.ts";
 import type { Hash } from "../crypto/hash.ts";
+import { KeystoreError } from "../program/keystore.ts";
 import type { Domain } from "../protocol/Domain.ts";
 import type { CancelTimer, Clock } from "../runtime/clock.ts";
 import type { Logger } from "../runtime/logger.ts";
 import type { FileSystem } from "../storage/fileSystem.ts";
-import { KeystoreError } from "./keystore.ts";
 import { openLocalSigner, type LocalSigner } from "./localSigner.ts";
 import { isLost } from "./recordFiles.ts";
 import type { Signer, VotingKeys } from "./signer.ts";

@@ -3,11 +3,18 @@ import { z } from "zod";
 
 import { equalBytes } from "../codec/hex.ts";
 import { BlsSecretKeyError, compressedKey, GROUP_ORDER, SECRET_KEY_BYTES, type Bls } from "../crypto/bls.ts";
-import type { Hash } from "../crypto/hash.ts";
 import { ED25519_SEED_BYTES, ed25519KeyOf } from "../crypto/ed25519.ts";
+import type { Hash } from "../crypto/hash.ts";
+import {
+  decryptKey,
+  encryptKey,
+  KeystoreError,
+  readKeyText,
+  writeKeyFile,
+  type KeyDerivation,
+} from "../program/keystore.ts";
 import type { Random } from "../runtime/random.ts";
 import { FileSystemError, type FileSystem } from "../storage/fileSystem.ts";
-import { decryptKey, encryptKey, KeystoreError, readKeyText, writeKeyFile, type KeyDerivation } from "./keystore.ts";
 import { createProtectionRecord } from "./protectionRecord.ts";
 import { hasRecordFiles } from "./recordFiles.ts";
 import { fresh } from "./slashingProtection.ts";

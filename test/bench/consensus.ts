@@ -8,10 +8,10 @@
  */
 import { Agent, request } from "node:http";
 
-import { whole } from "../../src/cli/options.ts";
 import { percentile, watchChain } from "../../src/localnet/chainWatch.ts";
 import type { LocalNetwork } from "../../src/localnet/network.ts";
 import { VALIDATORS_MAX, VALIDATORS_MIN } from "../../src/localnet/options.ts";
+import { whole } from "../../src/program/options.ts";
 import { sleep, systemClock } from "../../src/runtime/clock.ts";
 import { systemRandom } from "../../src/runtime/random.ts";
 import { commandLine, positive } from "../support/commandLine.ts";

@@ -11,7 +11,6 @@ import { join } from "node:path";
 import * as z from "zod";
 
 import { blockPage } from "../../src/api/views.ts";
-import { whole } from "../../src/cli/options.ts";
 import { createNativeBls } from "../../src/crypto/blsNative.ts";
 import { L1Follower } from "../../src/l1/follower/l1Follower.ts";
 import { createLayout } from "../../src/localnet/layout.ts";
@@ -21,6 +20,7 @@ import { createProcesses } from "../../src/localnet/processes.ts";
 import { createProgress } from "../../src/localnet/progress.ts";
 import { heightOf } from "../../src/localnet/scenario.ts";
 import { networkDecoder } from "../../src/node/peerAddress.ts";
+import { whole } from "../../src/program/options.ts";
 import * as Genesis from "../../src/protocol/Genesis.ts";
 import { CommitteeId } from "../../src/protocol/scalars.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";

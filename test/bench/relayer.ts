@@ -12,13 +12,13 @@
 import { readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 
-import { whole } from "../../src/cli/options.ts";
 import { percentile } from "../../src/localnet/chainWatch.ts";
-import { seededRandom } from "../support/seededRandom.ts";
+import { whole } from "../../src/program/options.ts";
 import { redisServerPath, temporaryFolder } from "../relayer/support/backends.ts";
 import { startRedisServer, type RedisServer } from "../relayer/support/redisServer.ts";
 import { createWorld, until, type World } from "../relayer/support/world.ts";
 import { commandLine, positive } from "../support/commandLine.ts";
+import { seededRandom } from "../support/seededRandom.ts";
 
 interface Options {
   readonly finalizations: number;

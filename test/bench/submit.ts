@@ -10,13 +10,13 @@ import { setImmediate } from "node:timers/promises";
 
 import { InvalidArgumentError } from "commander";
 
-import { whole } from "../../src/cli/options.ts";
-import { percentile } from "../../src/localnet/chainWatch.ts";
-import type { LocalNetwork } from "../../src/localnet/network.ts";
-import { VALIDATORS_MAX, VALIDATORS_MIN } from "../../src/localnet/options.ts";
 import { toHex } from "../../src/codec/hex.ts";
 import type { Bls } from "../../src/crypto/bls.ts";
 import { createNativeBls } from "../../src/crypto/blsNative.ts";
+import { percentile } from "../../src/localnet/chainWatch.ts";
+import type { LocalNetwork } from "../../src/localnet/network.ts";
+import { VALIDATORS_MAX, VALIDATORS_MIN } from "../../src/localnet/options.ts";
+import { whole } from "../../src/program/options.ts";
 import { NamespaceId } from "../../src/protocol/scalars.ts";
 import { sleep, systemClock } from "../../src/runtime/clock.ts";
 import { systemRandom } from "../../src/runtime/random.ts";

@@ -6,10 +6,10 @@
  */
 import { parseEther, randomBytes } from "ethers";
 
-import { whole } from "../../src/cli/options.ts";
 import { percentile } from "../../src/localnet/chainWatch.ts";
 import { openMarket, type Market } from "../../src/localnet/swaps/market.ts";
 import { finish, quote, takerChain, type Taker, type TakerChain } from "../../src/localnet/swaps/trade.ts";
+import { whole } from "../../src/program/options.ts";
 import { NamespaceId } from "../../src/protocol/scalars.ts";
 import { sleep, systemClock } from "../../src/runtime/clock.ts";
 import { SdkError } from "../../src/sdk/errors.ts";

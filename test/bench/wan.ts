@@ -5,10 +5,10 @@
  * The model includes one-way delays between five regions with 5% jitter, a 1 Gbit/s uplink for each validator, and disk
  * syncs of up to 40 ms. It does not include CPU time, which `consensus` measures.
  */
-import { countOption, whole } from "../../src/cli/options.ts";
 import { percentile } from "../../src/localnet/chainWatch.ts";
 import { decode } from "../../src/mesh/message.ts";
 import type { PeerId, Transport } from "../../src/network/transport.ts";
+import { countOption, whole } from "../../src/program/options.ts";
 import type { ClusterConfig } from "../../src/protocol/ClusterConfig.ts";
 import { SEATS_MAX } from "../../src/protocol/Committee.ts";
 import { Height, NamespaceId } from "../../src/protocol/scalars.ts";

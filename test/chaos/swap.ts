@@ -1,12 +1,12 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 
-import { countOption } from "../../src/cli/options.ts";
+import type { Service } from "../../src/localnet/opStack/service.ts";
+import type { Managed } from "../../src/localnet/processes.ts";
 import { createTaker } from "../../src/localnet/swaps/demo.ts";
 import { openMarket, type Market } from "../../src/localnet/swaps/market.ts";
 import { quote, takerChain } from "../../src/localnet/swaps/trade.ts";
-import type { Service } from "../../src/localnet/opStack/service.ts";
-import type { Managed } from "../../src/localnet/processes.ts";
+import { countOption } from "../../src/program/options.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import { sleep, systemClock } from "../../src/runtime/clock.ts";
 import type { Random } from "../../src/runtime/random.ts";

@@ -1,8 +1,8 @@
 import { JsonRpcProvider, Network, Wallet } from "ethers";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
+import type { View } from "../../src/api/walletMessages.ts";
 import { BrowserWallet } from "../../src/cli/browserWallet/browserWallet.ts";
-import type { View } from "../../src/cli/browserWallet/messages.ts";
 import { servePage, type PageServer } from "../../src/cli/browserWallet/server.ts";
 import { WalletSession } from "../../src/cli/browserWallet/session.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";

@@ -1,12 +1,12 @@
 import { describe, expect, it } from "vitest";
 
 import { OtherChainError } from "../../src/chain/chainStore.ts";
-import { exitCodeOf } from "../../src/cli/failure.ts";
 import { ZERO_HASH } from "../../src/crypto/hash.ts";
 import { AddressBookError } from "../../src/l1/deployment/addressBook.ts";
 import { configured } from "../../src/node/identity.ts";
+import { exitCodeOf } from "../../src/program/failure.ts";
+import { SecretFileError } from "../../src/program/secretFile.ts";
 import { ConfigError } from "../../src/runtime/configError.ts";
-import { SecretFileError } from "../../src/runtime/secretFile.ts";
 import { ProtectionRecordError } from "../../src/signer/recordFiles.ts";
 import { FileSystemError } from "../../src/storage/fileSystem.ts";
 

@@ -6,9 +6,9 @@ import { Command } from "commander";
 import { expect, it } from "vitest";
 
 import { addKeys } from "../../src/cli/keys.ts";
-import { localClusterConfig } from "../../src/localnet/localCluster.ts";
 import { createNativeBls } from "../../src/crypto/blsNative.ts";
-import { readClusterFile } from "../../src/node/clusterFile.ts";
+import { readClusterFile } from "../../src/l1/deployment/clusterFile.ts";
+import { localClusterConfig } from "../../src/localnet/localCluster.ts";
 import * as Genesis from "../../src/protocol/Genesis.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";

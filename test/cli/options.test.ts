@@ -2,8 +2,8 @@ import type { Command } from "commander";
 import { describe, expect, it } from "vitest";
 
 import { createToken } from "../../src/cli/format.ts";
-import { l1Address, recipientAddress, percentage, tokenAmount } from "../../src/cli/options.ts";
 import { createProgram } from "../../src/cli/program.ts";
+import { l1Address, recipientAddress, percentage, tokenAmount } from "../../src/program/options.ts";
 
 const ADDRESS = "0x90F79bf6EB2c4f870365E785982E1f101E93b906";
 

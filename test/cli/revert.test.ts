@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
 
 import { createToken } from "../../src/cli/format.ts";
-import { describeRevert, EXPLAINED_ERRORS, parseRevert } from "../../src/cli/revert.ts";
 import { contractInterface } from "../../src/l1/contracts.ts";
+import { describeRevert, EXPLAINED_ERRORS, parseRevert } from "../../src/l1/revert.ts";
 
 const stakeTable = contractInterface("StakeTable");
 const token = createToken("CREMA");

@@ -1,6 +1,6 @@
 import { expect, it, vi } from "vitest";
 
-import { printNotice, print } from "../../src/cli/terminal.ts";
+import { printNotice, print } from "../../src/program/terminal.ts";
 
 it("untrusted text cannot move the cursor or reverse the text direction", () => {
   const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);

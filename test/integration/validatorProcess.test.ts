@@ -5,13 +5,13 @@ import { join } from "node:path";
 
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
-import { isConfiguration } from "../../src/cli/failure.ts";
+import { createNativeBls } from "../../src/crypto/blsNative.ts";
 import { startAnvil } from "../../src/localnet/anvil.ts";
 import { freePorts } from "../../src/localnet/ports.ts";
 import { ROOT } from "../../src/localnet/tools.ts";
-import { createNativeBls } from "../../src/crypto/blsNative.ts";
 import { createNode } from "../../src/node/createNode.ts";
 import { readNodeConfig } from "../../src/node/nodeConfig.ts";
+import { isConfiguration } from "../../src/program/failure.ts";
 import { sleep, systemClock } from "../../src/runtime/clock.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
 import { systemRandom } from "../../src/runtime/random.ts";

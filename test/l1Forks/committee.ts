@@ -12,12 +12,10 @@ import {
   type Wallet,
 } from "ethers";
 
-import { mined } from "../../src/cli/account.ts";
-import { reportFailure } from "../../src/cli/failure.ts";
-import { whole } from "../../src/cli/options.ts";
 import { fromHex, toHex } from "../../src/codec/hex.ts";
 import { PUBLIC_KEY_BYTES } from "../../src/crypto/bls.ts";
 import { createNativeBls } from "../../src/crypto/blsNative.ts";
+import { mined } from "../../src/l1/account.ts";
 import { contractInterface, developmentTokenAt, stakeTableAt } from "../../src/l1/contracts.ts";
 import type { AddressBook } from "../../src/l1/deployment/addressBook.ts";
 import type { L1Client } from "../../src/l1/rpc/l1Client.ts";
@@ -33,6 +31,8 @@ import { freePorts } from "../../src/localnet/ports.ts";
 import { createProcesses, describeExit, type Managed, type Processes } from "../../src/localnet/processes.ts";
 import { createStakers } from "../../src/localnet/stakers.ts";
 import { ROOT } from "../../src/localnet/tools.ts";
+import { reportFailure } from "../../src/program/failure.ts";
+import { whole } from "../../src/program/options.ts";
 import * as Registration from "../../src/protocol/Registration.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import { sleep, systemClock } from "../../src/runtime/clock.ts";

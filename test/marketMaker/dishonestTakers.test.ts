@@ -2,11 +2,11 @@ import { ZeroAddress } from "ethers";
 import { describe, expect, it, vi } from "vitest";
 
 import { ZERO_HASH } from "../../src/crypto/hash.ts";
+import { RpcUnavailableError } from "../../src/http/rpcClient.ts";
 import type { Confirmation } from "../../src/lightclient/confirmation.ts";
 import { PriceFeed } from "../../src/marketMaker/prices.ts";
 import { Sender } from "../../src/marketMaker/sender.ts";
-import { Problems } from "../../src/opstack/problems.ts";
-import { RpcUnavailableError } from "../../src/opstack/rpc.ts";
+import { Problems } from "../../src/program/problems.ts";
 import { Height } from "../../src/protocol/scalars.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
 import type { Client } from "../../src/sdk/client.ts";

@@ -2,11 +2,11 @@ import { setImmediate } from "node:timers/promises";
 
 import { Wallet, type TypedDataField } from "ethers";
 
+import type { RpcClient } from "../../src/http/rpcClient.ts";
 import { openEscrowChain, type EscrowChain } from "../../src/marketMaker/escrowChain.ts";
 import { MarketMaker, type MarketMakerPorts } from "../../src/marketMaker/marketMaker.ts";
 import { SwapRecords } from "../../src/marketMaker/records.ts";
 import { PUBLIC_LIMITS } from "../../src/opstack/proxy/server.ts";
-import type { RpcClient } from "../../src/opstack/rpc.ts";
 import { Height } from "../../src/protocol/scalars.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";

@@ -1,10 +1,10 @@
 import { AbiCoder, type TransactionLike } from "ethers";
 
-import { toHash, type Hash } from "../../src/crypto/hash.ts";
-import { Height } from "../../src/protocol/scalars.ts";
-import { RpcRefusedError } from "../../src/opstack/rpc.ts";
-import { keccakHash } from "../../src/crypto/hash.ts";
 import { fromHex, toHex, type Hex } from "../../src/codec/hex.ts";
+import { toHash, type Hash } from "../../src/crypto/hash.ts";
+import { keccakHash } from "../../src/crypto/hash.ts";
+import { RpcRefusedError } from "../../src/http/rpcClient.ts";
+import { Height } from "../../src/protocol/scalars.ts";
 import { lastHandoverBefore } from "../../src/sdk/swap.ts";
 import {
   addressOf,

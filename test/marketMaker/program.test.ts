@@ -5,10 +5,10 @@ import { toBeHex, Wallet } from "ethers";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 
 import { ConfigError } from "../../src/config/configTable.ts";
+import { RpcUnavailableError } from "../../src/http/rpcClient.ts";
 import { readMarketMakerConfig } from "../../src/marketMaker/config.ts";
 import { runMarketMaker } from "../../src/marketMaker/run.ts";
 import { LOSS_FILE, openSwapStore } from "../../src/marketMaker/swapStore.ts";
-import { RpcUnavailableError } from "../../src/opstack/rpc.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
 import { swapId } from "../../src/sdk/swapContract.ts";
 import { openDiskStore } from "../../src/storage/diskStore.ts";

@@ -5,10 +5,10 @@ import { toBeHex, Wallet } from "ethers";
 import { expect, it, onTestFinished, vi } from "vitest";
 
 import { ConfigError } from "../../src/config/configTable.ts";
+import { createRpc, RpcUnavailableError } from "../../src/http/rpcClient.ts";
 import { readMarketMakerConfig } from "../../src/marketMaker/config.ts";
 import { runMarketMaker } from "../../src/marketMaker/run.ts";
 import { LOSS_FILE } from "../../src/marketMaker/swapStore.ts";
-import { createRpc, RpcUnavailableError } from "../../src/opstack/rpc.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import type { Client } from "../../src/sdk/client.ts";
 import { clientFromNetworkFile } from "../../src/sdk/networkFile.ts";
@@ -28,7 +28,7 @@ import { AMOUNT, clientOf, MAKER, rpcOf, signed, WEALTH } from "./market.ts";
 import { ESCROW, modelAccount, ModelChain, TOKEN } from "./modelChain.ts";
 import { ModelCrema } from "./modelCrema.ts";
 
-vi.mock(import("../../src/opstack/rpc.ts"), async (original) => ({ ...(await original()), createRpc: vi.fn() }));
+vi.mock(import("../../src/http/rpcClient.ts"), async (original) => ({ ...(await original()), createRpc: vi.fn() }));
 vi.mock(import("../../src/sdk/networkFile.ts"), async (original) => ({
   ...(await original()),
   clientFromNetworkFile: vi.fn(),

@@ -1,6 +1,5 @@
 import { describe, expect, it } from "vitest";
 
-import { isConfiguration } from "../../src/cli/failure.ts";
 import type { GatewayHost, GatewaySettings, NodeLink } from "../../src/gateway/link.ts";
 import type { Ending } from "../../src/node/gatewayChild.ts";
 import {
@@ -11,6 +10,7 @@ import {
   REBUILDS_MAX,
   STABLE_MS,
 } from "../../src/node/gatewayProcess.ts";
+import { isConfiguration } from "../../src/program/failure.ts";
 import { Height } from "../../src/protocol/scalars.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";

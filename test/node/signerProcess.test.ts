@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 
 import { createNativeBls } from "../../src/crypto/blsNative.ts";
+import { readClusterFile } from "../../src/l1/deployment/clusterFile.ts";
 import { localClusterConfig } from "../../src/localnet/localCluster.ts";
-import { readClusterFile } from "../../src/node/clusterFile.ts";
 import { readSignerConfig, runSigner } from "../../src/node/signerProcess.ts";
 import * as Genesis from "../../src/protocol/Genesis.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";

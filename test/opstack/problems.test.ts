@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 
-import { GRACE_MS, Problems } from "../../src/opstack/problems.ts";
+import { GRACE_MS, Problems } from "../../src/program/problems.ts";
 import { REPEAT_AFTER_MS } from "../../src/runtime/withoutRepeats.ts";
 import { manualClock } from "../support/manualClock.ts";
 import { recordingLogger } from "./programWorld.ts";

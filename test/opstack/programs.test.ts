@@ -4,12 +4,12 @@ import { toBeHex, Wallet } from "ethers";
 import { describe, expect, it, vi } from "vitest";
 
 import { ConfigError } from "../../src/config/configTable.ts";
+import { createRpc } from "../../src/http/rpcClient.ts";
 import { readSignerConfig } from "../../src/opstack/bond/config.ts";
 import { bondKey, runBondSigner } from "../../src/opstack/bond/program.ts";
 import { createSigningRecord, openSigningRecord } from "../../src/opstack/bond/signingRecord.ts";
 import { readOrderingConfig } from "../../src/opstack/ordering/config.ts";
 import { runOrdering } from "../../src/opstack/ordering/run.ts";
-import { createRpc } from "../../src/opstack/rpc.ts";
 import { readSidecarConfig } from "../../src/opstack/sidecar/config.ts";
 import { runSidecar } from "../../src/opstack/sidecar/sidecar.ts";
 import { readTagsConfig } from "../../src/opstack/tags/config.ts";
@@ -35,7 +35,7 @@ import {
 type Flags = Readonly<Record<string, string>>;
 
 // The retries for a taken port have their own test, and would only make these slow.
-vi.mock(import("../../src/runtime/listen.ts"), async (original) => {
+vi.mock(import("../../src/http/listen.ts"), async (original) => {
   const real = await original();
   const setTimer = (_delayMs: number, callback: () => void) => {
     setImmediate(callback);

@@ -4,7 +4,7 @@ import type { AddressInfo } from "node:net";
 
 import { afterEach, describe, expect, it } from "vitest";
 
-import { ANSWER_BYTES_MAX, createRpc, RpcRefusedError, RpcUnavailableError } from "../../src/opstack/rpc.ts";
+import { ANSWER_BYTES_MAX, createRpc, RpcRefusedError, RpcUnavailableError } from "../../src/http/rpcClient.ts";
 
 const closers: (() => void)[] = [];
 afterEach(() => {

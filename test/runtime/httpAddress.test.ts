@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 
-import { displayUrl, requestTo, urlBelow, withoutSecrets } from "../../src/runtime/httpAddress.ts";
+import { displayUrl, requestTo, urlBelow, withoutSecrets } from "../../src/http/httpAddress.ts";
 
 describe("ETH-17: secrets in addresses", () => {
   it("moves the decoded username and password into a header", () => {

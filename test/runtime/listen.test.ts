@@ -1,9 +1,9 @@
 import fastify, { type FastifyInstance } from "fastify";
 import { describe, expect, it, onTestFinished } from "vitest";
 
+import { listen, LISTEN_RETRIES_MAX, type Listener } from "../../src/http/listen.ts";
 import type { Clock } from "../../src/runtime/clock.ts";
 import { ConfigError } from "../../src/runtime/configError.ts";
-import { listen, LISTEN_RETRIES_MAX, type Listener } from "../../src/runtime/listen.ts";
 
 const ADDRESS = { what: "the API", host: "127.0.0.1", port: 0, settings: "apiHost, apiPort" };
 

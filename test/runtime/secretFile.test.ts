@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 
-import { readSecretFile, SECRET_FILE_BYTES_MAX, SecretFileError } from "../../src/runtime/secretFile.ts";
+import { readSecretFile, SECRET_FILE_BYTES_MAX, SecretFileError } from "../../src/program/secretFile.ts";
 
 vi.mock("node:fs", { spy: true });
 

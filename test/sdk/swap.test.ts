@@ -1,22 +1,20 @@
 import { Wallet } from "ethers";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 
-import { createApi, type Api } from "../../src/gateway/http/server.ts";
 import { keccakHash } from "../../src/crypto/hash.ts";
+import { createApi, type Api } from "../../src/gateway/http/server.ts";
+import { RpcRefusedError, type RpcClient } from "../../src/http/rpcClient.ts";
 import { IndexTree } from "../../src/lightclient/indexTree.ts";
+import { openEscrowChain, type EscrowChain } from "../../src/marketMaker/escrowChain.ts";
+import { MarketMaker } from "../../src/marketMaker/marketMaker.ts";
+import { SwapRecords } from "../../src/marketMaker/records.ts";
+import { createServer } from "../../src/marketMaker/server.ts";
 import * as HandoverIndex from "../../src/protocol/HandoverIndex.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
 import { systemRandom } from "../../src/runtime/random.ts";
-import { openEscrowChain, type EscrowChain } from "../../src/marketMaker/escrowChain.ts";
-import { MarketMaker } from "../../src/marketMaker/marketMaker.ts";
-import { SwapRecords } from "../../src/marketMaker/records.ts";
-import { createServer } from "../../src/marketMaker/server.ts";
-import { RpcRefusedError, type RpcClient } from "../../src/opstack/rpc.ts";
-import { addressOf, withGasMargin } from "../../src/sdk/swapContract.ts";
-import { createMemoryStore } from "../support/memoryStore.ts";
 import {
   confirmedTransaction,
   createClient,
@@ -34,6 +32,7 @@ import {
   type Confirmation,
   type SwapChain,
 } from "../../src/sdk/index.ts";
+import { addressOf, withGasMargin } from "../../src/sdk/swapContract.ts";
 import type { Swaps } from "../../types/ethers-contracts/index.js";
 import { deployOtherChain } from "../contracts/support/otherChain.ts";
 import { accountsOf, TOKENS } from "../contracts/support/world.ts";
@@ -41,6 +40,7 @@ import { bls, Chain, config, EPOCH_LENGTH, GENESIS_MS } from "../gateway/http/ch
 import { memoryNode, type MemoryNode } from "../gateway/http/memoryNode.ts";
 import { certificateOnL1, deployContracts, type Contracts } from "../lightclient/contracts.ts";
 import * as Toy from "../rollup/toyRollup.ts";
+import { createMemoryStore } from "../support/memoryStore.ts";
 import { clock, network as local, TRUST_SECONDS } from "./cluster.ts";
 
 /** These tests run the real escrow, light client and SDK on hand-built Crema blocks. */

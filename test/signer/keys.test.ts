@@ -9,8 +9,6 @@ import { toHex } from "../../src/codec/hex.ts";
 import { compressedKey, GROUP_ORDER } from "../../src/crypto/bls.ts";
 import { createNativeBls } from "../../src/crypto/blsNative.ts";
 import { keccakHash } from "../../src/crypto/hash.ts";
-import { Epoch, View } from "../../src/protocol/scalars.ts";
-import { systemRandom } from "../../src/runtime/random.ts";
 import {
   decryptKey,
   encryptKey,
@@ -20,7 +18,9 @@ import {
   readKeyFile,
   readPasswordFile,
   SCRYPT_PARALLEL_MAX,
-} from "../../src/signer/keystore.ts";
+} from "../../src/program/keystore.ts";
+import { Epoch, View } from "../../src/protocol/scalars.ts";
+import { systemRandom } from "../../src/runtime/random.ts";
 import { openLocalSigner } from "../../src/signer/localSigner.ts";
 import {
   addTransportKey,

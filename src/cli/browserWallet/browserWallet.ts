@@ -15,10 +15,10 @@ import {
   type TypedDataField,
 } from "ethers";
 
+import type { Purpose } from "../../api/walletMessages.ts";
 import { readPage } from "../../gateway/pageFile.ts";
 import { sleep, systemClock, type CancelTimer, type Clock } from "../../runtime/clock.ts";
 import { BrowserWalletError } from "./error.ts";
-import type { Purpose } from "./messages.ts";
 import { isRemote, openInBrowser } from "./openInBrowser.ts";
 import { startSearch, type Search } from "./search.ts";
 import { servePage } from "./server.ts";

@@ -2,8 +2,8 @@ import { randomBytes } from "node:crypto";
 
 import fastify, { type FastifyInstance } from "fastify";
 
-import { pageOf, type Page } from "../../gateway/http/page.ts";
-import { pageMessage } from "./messages.ts";
+import { pageMessage } from "../../api/walletMessages.ts";
+import { pageOf, type Page } from "../../http/page.ts";
 import type { WalletSession } from "./session.ts";
 
 const HOST = "127.0.0.1";

@@ -1,7 +1,7 @@
+import type { Method, PageMessage, Purpose, View } from "../../api/walletMessages.ts";
 import { assert } from "../../runtime/assert.ts";
 import type { CancelTimer, Clock } from "../../runtime/clock.ts";
 import { BrowserWalletError, type BrowserWalletFault } from "./error.ts";
-import type { Method, PageMessage, Purpose, View } from "./messages.ts";
 
 const MS_PER_MINUTE = 60_000;
 /** Long enough to fetch a hardware wallet from a drawer and update it. */

@@ -1,9 +1,9 @@
 import { fromHex, isHex, toHex } from "../../codec/hex.ts";
 import { ConfigError } from "../../config/configTable.ts";
 import { ED25519_SEED_BYTES, ed25519KeyOf } from "../../crypto/ed25519.ts";
+import { readPasswordFile } from "../../program/keystore.ts";
 import { codeOf, isPathError, messageOf } from "../../runtime/errors.ts";
 import { systemRandom } from "../../runtime/random.ts";
-import { readPasswordFile } from "../../signer/keystore.ts";
 import { writeFileDurably } from "../../storage/durableFile.ts";
 
 export interface Key {

@@ -6,14 +6,14 @@ import { fromHex } from "../../codec/hex.ts";
 import { ConfigError } from "../../config/configTable.ts";
 import { openBls } from "../../node/openBls.ts";
 import * as Draft from "../../opstack/chain/draft.ts";
-import { survey, type Survey } from "../../opstack/chain/survey.ts";
 import * as Settings from "../../opstack/chain/settings.ts";
+import { survey, type Survey } from "../../opstack/chain/survey.ts";
+import { ask, canAsk, printNotice } from "../../program/terminal.ts";
 import { messageOf } from "../../runtime/errors.ts";
 import type { Client } from "../../sdk/client.ts";
 import { clientFromNetworkFile, readNetworkFile } from "../../sdk/networkFile.ts";
 import { writeFileDurably } from "../../storage/durableFile.ts";
 import { addJsonOption, report, type ReportOptions } from "../report.ts";
-import { ask, canAsk, printNotice } from "../terminal.ts";
 import { readKeyFile } from "./keyFile.ts";
 
 /** Options of every command that publishes settings. */

@@ -2,8 +2,8 @@ import type { Command } from "commander";
 
 import { ConfigError } from "../../config/configTable.ts";
 import { continueChain, type Continuation } from "../../opstack/chain/continuation.ts";
-import { httpUrl, wholeNumber } from "../options.ts";
-import { printNotice } from "../terminal.ts";
+import { httpUrl, wholeNumber } from "../../program/options.ts";
+import { printNotice } from "../../program/terminal.ts";
 import { queryOpNode } from "./opNode.ts";
 import { addPublishOptions, openNetwork, ownerOf, publish, surveyNow, type PublishOptions } from "./publish.ts";
 

@@ -2,8 +2,8 @@ import type { Command } from "commander";
 
 import { readSidecarConfig, SIDECAR_FIELDS } from "../../opstack/sidecar/config.ts";
 import { runSidecar } from "../../opstack/sidecar/sidecar.ts";
-import { addSettings, sourcesOf } from "../options.ts";
-import { runUntilStopped } from "../service.ts";
+import { addSettings, sourcesOf } from "../../program/options.ts";
+import { runUntilStopped } from "../../program/service.ts";
 
 /** `crema op-sidecar run`. */
 export function addOpRun(group: Command): void {

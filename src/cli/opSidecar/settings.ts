@@ -6,9 +6,9 @@ import * as z from "zod";
 
 import { ConfigError } from "../../config/configTable.ts";
 import * as Settings from "../../opstack/chain/settings.ts";
+import { httpUrl, whole, wholeNumber } from "../../program/options.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
 import { messageOf } from "../../runtime/errors.ts";
-import { httpUrl, whole, wholeNumber } from "../options.ts";
 import { queryOpNode, type ChainView } from "./opNode.ts";
 import {
   addPublishOptions,

@@ -1,9 +1,9 @@
 import type { Command } from "commander";
 import * as z from "zod";
 
-import { readSidecarStatus } from "../../opstack/statusDocument.ts";
-import { httpUrl } from "../options.ts";
-import { print } from "../terminal.ts";
+import { readSidecarStatus } from "../../http/statusDocument.ts";
+import { httpUrl } from "../../program/options.ts";
+import { print } from "../../program/terminal.ts";
 
 const answer = z.looseObject({ status: z.string(), isReady: z.boolean() });
 const TIMEOUT_MS = 5_000;

@@ -1,10 +1,10 @@
 import type { Command } from "commander";
 
 import { atOneBlock } from "../../l1/rpc/atOneBlock.ts";
+import { busy } from "../../program/terminal.ts";
 import { MEMBER_BYTES } from "../../protocol/Committee.ts";
 import { iso, penalty, when } from "../format.ts";
 import { columns, report, table } from "../report.ts";
-import { busy } from "../terminal.ts";
 import {
   addL1Options,
   withL1,

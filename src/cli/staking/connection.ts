@@ -2,18 +2,18 @@ import { Option, type Command } from "commander";
 import { isError, type BaseWallet, type Signer } from "ethers";
 
 import type { Hex } from "../../codec/hex.ts";
+import { connectTo, openWallet } from "../../l1/account.ts";
 import { developmentTokenAt, stakeTableAt, type DevelopmentToken, type StakeTable } from "../../l1/contracts.ts";
 import { readAddressBook, type AddressBook } from "../../l1/deployment/addressBook.ts";
 import { genuineCode } from "../../l1/deployment/contractCode.ts";
 import { CREATION_UNKNOWN, requireGenuineContracts } from "../../l1/deployment/genuineContracts.ts";
 import type { L1Client } from "../../l1/rpc/l1Client.ts";
 import { staking } from "../../l1/staking/staking.ts";
-import { connectTo, openWallet } from "../account.ts";
+import { httpUrl, l1Address, OptionError } from "../../program/options.ts";
+import { busy, printNotice } from "../../program/terminal.ts";
 import type { BrowserWallet } from "../browserWallet/browserWallet.ts";
 import { createToken, type Token } from "../format.ts";
-import { httpUrl, l1Address, OptionError } from "../options.ts";
 import { addJsonOption, type ReportOptions } from "../report.ts";
-import { busy, printNotice } from "../terminal.ts";
 
 /** Options of every command that reads L1. */
 export interface L1Options extends ReportOptions {

@@ -1,13 +1,13 @@
 import { id, isCallException, Signature, toBeHex, zeroPadValue, type TransactionReceipt } from "ethers";
 
+import { explained, TransactionError } from "../../l1/account.ts";
+import { parseRevert } from "../../l1/revert.ts";
 import { blockIfKept, readPastEvents } from "../../l1/rpc/pastEvents.ts";
 import { allowanceOf, approvalOf, permitFor, type Spending } from "../../l1/staking/allowance.ts";
+import { describeError } from "../../program/failure.ts";
+import { printNotice } from "../../program/terminal.ts";
 import { span } from "../../runtime/span.ts";
-import { explained, TransactionError } from "../account.ts";
 import { BrowserWalletError } from "../browserWallet/error.ts";
-import { describeError } from "../failure.ts";
-import { parseRevert } from "../revert.ts";
-import { printNotice } from "../terminal.ts";
 import type { Account } from "./connection.ts";
 import { NotMinedError, signed, submit, type Call, type Fee, type Waiting } from "./submission.ts";
 import type { Payment } from "./transaction.ts";

@@ -1,9 +1,9 @@
 import { formatEther, getAddress } from "ethers";
 
 import { dueOf } from "../../l1/staking/stakeRules.ts";
+import { busy } from "../../program/terminal.ts";
 import { ether, iso, when, type Token } from "../format.ts";
 import { table } from "../report.ts";
-import { busy } from "../terminal.ts";
 import { withL1, type L1Options, type Readable } from "./connection.ts";
 import { nameOf, now, payoutOf, slashOf } from "./terms.ts";
 import { reportWithWarnings } from "./warnings.ts";

@@ -7,15 +7,15 @@ import {
   type TransactionResponse,
 } from "ethers";
 
+import { explained, requireSuccess, TransactionError } from "../../l1/account.ts";
 import { isL1Unavailable } from "../../l1/rpc/l1Errors.ts";
 import { awaitReceipt } from "../../l1/rpc/receipt.ts";
+import { describeError } from "../../program/failure.ts";
+import { busy, printNotice } from "../../program/terminal.ts";
 import { systemClock } from "../../runtime/clock.ts";
 import { aborted } from "../../runtime/timeLimit.ts";
-import { explained, requireSuccess, TransactionError } from "../account.ts";
 import { NotConfirmedError } from "../confirm.ts";
-import { describeError } from "../failure.ts";
 import type { ReportOptions } from "../report.ts";
-import { busy, printNotice } from "../terminal.ts";
 import type { Account } from "./connection.ts";
 import { withMargin } from "./gas.ts";
 

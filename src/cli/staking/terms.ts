@@ -1,9 +1,9 @@
 import { cut, fullPenaltyFrom, highestPenalty, WAD, type Due } from "../../l1/staking/stakeRules.ts";
 import type { Terms, Validator } from "../../l1/staking/staking.ts";
+import { OptionError } from "../../program/options.ts";
 import { systemClock } from "../../runtime/clock.ts";
 import { span } from "../../runtime/span.ts";
 import { penalty, percent, when, type Token } from "../format.ts";
-import { OptionError } from "../options.ts";
 import type { Readable } from "./connection.ts";
 
 /** Throws if there is no such validator. */

@@ -1,13 +1,13 @@
 import type { Command } from "commander";
 import { BaseWallet, formatEther, type Signature, type TransactionReceipt } from "ethers";
 
+import { explained, TransactionError } from "../../l1/account.ts";
 import { contractInterface } from "../../l1/contracts.ts";
+import { busy, printNotice, lineWidth } from "../../program/terminal.ts";
 import { systemClock, type CancelTimer } from "../../runtime/clock.ts";
-import { explained, TransactionError } from "../account.ts";
 import { confirm } from "../confirm.ts";
 import { ether } from "../format.ts";
 import { paragraphs, report, type Report } from "../report.ts";
-import { busy, printNotice, lineWidth } from "../terminal.ts";
 import { addAccountOptions, withAccount, type Account, type AccountOptions } from "./connection.ts";
 import { quoteCall, quotePayment } from "./gas.ts";
 import { earlierPayment, pay, requireTokens, spendingOf } from "./payment.ts";

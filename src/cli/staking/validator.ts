@@ -2,8 +2,8 @@ import type { Command } from "commander";
 import { getAddress } from "ethers";
 
 import type { Hex } from "../../codec/hex.ts";
+import { percentage, recipientAddress, whole } from "../../program/options.ts";
 import { percent, iso, when } from "../format.ts";
-import { percentage, recipientAddress, whole } from "../options.ts";
 import { addL1Options, type Account, type AccountOptions } from "./connection.ts";
 import { addProfile } from "./profile.ts";
 import { networkTerms, readRegistration } from "./register.ts";

@@ -1,12 +1,12 @@
 import { atOneBlock } from "../../l1/rpc/atOneBlock.ts";
 import { isOpen, type Yields } from "../../l1/staking/stakeRules.ts";
 import { VALIDATORS_MAX, type Terms, type Validator, type YieldEstimate } from "../../l1/staking/staking.ts";
+import { OptionError } from "../../program/options.ts";
+import { busy } from "../../program/terminal.ts";
 import { systemClock } from "../../runtime/clock.ts";
 import { aborted, timeLimit } from "../../runtime/timeLimit.ts";
 import { iso, penalty, percent, when, type Token } from "../format.ts";
-import { OptionError } from "../options.ts";
 import { columns, table } from "../report.ts";
-import { busy } from "../terminal.ts";
 import { withL1, type L1Options, type Readable } from "./connection.ts";
 import { commissionOf, slashOf } from "./terms.ts";
 import { reportWithWarnings } from "./warnings.ts";

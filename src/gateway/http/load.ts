@@ -1,9 +1,9 @@
 import type { Duplex, Readable, Writable } from "node:stream";
 
+import { Quota } from "../../http/quota.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import type { IsPreferred } from "./lessees.ts";
 import { ProblemError } from "./problem.ts";
-import { Quota } from "./quota.ts";
 
 /** The maximum number of requests queued to read payloads. */
 export const PAYLOAD_READERS_MAX = 64;

@@ -1,5 +1,5 @@
+import { endpointName } from "../../http/endpointNames.ts";
 import type { CancelTimer } from "../../runtime/clock.ts";
-import { endpointName } from "../../runtime/endpointNames.ts";
 import type { Logger } from "../../runtime/logger.ts";
 import { agreedValue, quorumOf } from "./agreement.ts";
 import { L1DataError, L1UnavailableError, L1WrongChainError, type EndpointFailure } from "./l1Errors.ts";

@@ -1,5 +1,5 @@
-import { readBoundedText } from "../../runtime/boundedBody.ts";
-import { requestTo, withoutSecrets } from "../../runtime/httpAddress.ts";
+import { readBoundedText } from "../../http/boundedBody.ts";
+import { requestTo, withoutSecrets } from "../../http/httpAddress.ts";
 import { faultOf, isEndpointFault, type RpcFault } from "./rpcErrors.ts";
 
 const RESPONSE_BYTES_MAX = 32 * 1024 * 1024;

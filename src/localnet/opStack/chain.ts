@@ -3,8 +3,8 @@ import { writeFileSync } from "node:fs";
 import { parseEther, toQuantity, Wallet } from "ethers";
 import * as z from "zod";
 
+import { createRpc, type Rpc } from "../../http/rpcClient.ts";
 import type { Settings } from "../../opstack/chain/settings.ts";
-import { createRpc, type Rpc } from "../../opstack/rpc.ts";
 import { sleep, systemClock } from "../../runtime/clock.ts";
 import { keepState, startAnvil } from "../anvil.ts";
 import type { Layout } from "../layout.ts";

@@ -6,7 +6,7 @@ import { promisify } from "node:util";
 import { SigningKey } from "ethers";
 
 import { toHex } from "../../codec/hex.ts";
-import { createRpc, type Rpc } from "../../opstack/rpc.ts";
+import { createRpc, type Rpc } from "../../http/rpcClient.ts";
 import { systemRandom } from "../../runtime/random.ts";
 import { writeSecret } from "../layout.ts";
 import { StartError } from "../options.ts";

@@ -1,6 +1,6 @@
 import * as z from "zod";
 
-import type { Rpc } from "../../opstack/rpc.ts";
+import type { Rpc } from "../../http/rpcClient.ts";
 import { systemClock } from "../../runtime/clock.ts";
 
 /** The number of recent blocks that a reader keeps. */

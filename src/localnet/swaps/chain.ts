@@ -3,13 +3,13 @@ import { join } from "node:path";
 import { MaxUint256, parseEther, toQuantity, type Wallet } from "ethers";
 
 import { deployRemote } from "../../../deploy/deployment.ts";
-import { mined } from "../../cli/account.ts";
 import { fromHex, toHex, type Hex } from "../../codec/hex.ts";
+import { createRpc } from "../../http/rpcClient.ts";
+import { mined } from "../../l1/account.ts";
 import { developmentTokenAt } from "../../l1/contracts.ts";
 import type { AddressBook, RemoteBook } from "../../l1/deployment/addressBook.ts";
 import { readCompiled } from "../../l1/deployment/contractCode.ts";
 import type { L1Client } from "../../l1/rpc/l1Client.ts";
-import { createRpc } from "../../opstack/rpc.ts";
 import { expectPresent } from "../../runtime/assert.ts";
 import { writeFileDurably } from "../../storage/durableFile.ts";
 import { startAnvil, stateFile, type LocalL1 } from "../anvil.ts";

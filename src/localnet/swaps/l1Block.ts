@@ -1,6 +1,6 @@
 import { toBeHex } from "ethers";
 
-import type { Rpc } from "../../opstack/rpc.ts";
+import type { Rpc } from "../../http/rpcClient.ts";
 
 /** The address of the OP Stack's `L1Block` predeploy. */
 export const L1_BLOCK = "0x4200000000000000000000000000000000000015";

@@ -5,14 +5,14 @@
  */
 import * as z from "zod";
 
-import { runUntilStopped } from "../../cli/service.ts";
 import { fromHex } from "../../codec/hex.ts";
+import { callFor, createRpc, isRpcError, type Rpc } from "../../http/rpcClient.ts";
+import { CallError, SERVER_ERROR } from "../../http/rpcServer.ts";
 import type { BlockId } from "../../opstack/chain/entry.ts";
 import { hash } from "../../opstack/payload.ts";
-import { CallError, SERVER_ERROR } from "../../opstack/proxy/jsonRpc.ts";
 import { createProxyServer, PUBLIC_LIMITS } from "../../opstack/proxy/server.ts";
-import { callFor, createRpc, isRpcError, type Rpc } from "../../opstack/rpc.ts";
 import { createTagsHandler } from "../../opstack/tags/tagsHandler.ts";
+import { runUntilStopped } from "../../program/service.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
 import { sleep, systemClock } from "../../runtime/clock.ts";
 import { isAborted } from "../../runtime/timeLimit.ts";

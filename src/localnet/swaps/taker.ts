@@ -7,7 +7,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { formatEther, parseEther, Wallet } from "ethers";
 import * as z from "zod";
 
-import { runUntilStopped } from "../../cli/service.ts";
+import { runUntilStopped } from "../../program/service.ts";
 import { sleep, systemClock } from "../../runtime/clock.ts";
 import { isAborted } from "../../runtime/timeLimit.ts";
 import { clientFromNetworkFile, readNetworkFile } from "../../sdk/networkFile.ts";

@@ -1,7 +1,7 @@
+import type { Hex } from "../../codec/hex.ts";
 import { FieldError, readConfig, type Sources, type Table, type Values } from "../../config/configTable.ts";
 import { optional, port, text } from "../../config/fieldParsers.ts";
-import type { Hex } from "../../codec/hex.ts";
-import { LEASE_RELATION, SHARED_FIELDS } from "../sharedSettings.ts";
+import { LEASE_RELATION, SHARED_FIELDS } from "../../program/sharedSettings.ts";
 import { SIDECAR_FIELDS } from "../sidecar/config.ts";
 
 const address = (value: string): Hex => {

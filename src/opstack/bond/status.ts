@@ -1,4 +1,4 @@
-import { describeProblems, staleCrema } from "../problems.ts";
+import { describeProblems, staleCrema } from "../../program/problems.ts";
 import type { Backlog } from "./backlog.ts";
 import { ENDPOINT_LAG_MS_MAX } from "./bondSigner.ts";
 import type { Metrics } from "./metrics.ts";

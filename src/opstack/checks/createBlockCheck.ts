@@ -1,6 +1,6 @@
+import { isRpcError, type Rpc } from "../../http/rpcClient.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import type { Payload } from "../payload.ts";
-import { isRpcError, type Rpc } from "../rpc.ts";
 import { invalid, unknown, type BlockCheck, type Verdict } from "./blockCheck.ts";
 import { checkForm, compare, isDeposit } from "./derivation.ts";
 import { ExecutionClient, type L2Block } from "./executionClient.ts";

@@ -2,13 +2,13 @@ import * as z from "zod";
 
 import type { Hex } from "../../codec/hex.ts";
 import type { Hash } from "../../crypto/hash.ts";
+import { callFor, type Rpc } from "../../http/rpcClient.ts";
 import type { BlockId } from "../chain/entry.ts";
 import { hash, hex, quantity, type Payload } from "../payload.ts";
-import { callFor, type Rpc } from "../rpc.ts";
+import { BlockCache } from "./blockCache.ts";
 import { invalid, unknown, type Verdict } from "./blockCheck.ts";
 import { configIn } from "./extraData.ts";
 import { attributesIn } from "./l1Attributes.ts";
-import { BlockCache } from "./blockCache.ts";
 import { isActive, type RollupConfig } from "./rollupConfig.ts";
 import { UNSET, type SystemConfig } from "./systemConfig.ts";
 

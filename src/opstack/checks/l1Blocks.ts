@@ -2,11 +2,11 @@ import * as z from "zod";
 
 import { fromHex, type Hex } from "../../codec/hex.ts";
 import type { Hash } from "../../crypto/hash.ts";
+import { callFor, RpcResultError, type Rpc } from "../../http/rpcClient.ts";
 import { mayHold } from "../../l1/rpc/bloom.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import type { BlockId } from "../chain/entry.ts";
 import { hash, hex, quantity } from "../payload.ts";
-import { callFor, RpcResultError, type Rpc } from "../rpc.ts";
 import { BlockCache } from "./blockCache.ts";
 import { invalid, unknown, type Verdict } from "./blockCheck.ts";
 import { TRANSACTION_DEPOSITED, userDeposit, type L1Event } from "./deposits.ts";

@@ -1,7 +1,7 @@
 import * as z from "zod";
 
 import type { Hash } from "../../crypto/hash.ts";
-import type { RpcClient } from "../rpc.ts";
+import type { RpcClient } from "../../http/rpcClient.ts";
 import type { Accounts, Candidate } from "./order.ts";
 import type { UserTransaction } from "./userTransaction.ts";
 

@@ -1,11 +1,11 @@
 import * as z from "zod";
 
 import { toHash, type Hash } from "../../crypto/hash.ts";
+import { callFor, RpcRefusedError } from "../../http/rpcClient.ts";
+import { CallError } from "../../http/rpcServer.ts";
 import type { Logger } from "../../runtime/logger.ts";
 import { isDeposit } from "../checks/derivation.ts";
 import { hash, hex, parsePayload, quantity, type Payload } from "../payload.ts";
-import { CallError } from "../proxy/jsonRpc.ts";
-import { callFor, RpcRefusedError } from "../rpc.ts";
 import { fill, inOrder, type Candidate } from "./order.ts";
 import { pendingFor, type Pending, type PendingPorts } from "./pending.ts";
 import { termsOf, type Terms } from "./terms.ts";

@@ -1,7 +1,7 @@
+import { isRpcError } from "../../http/rpcClient.ts";
 import type { BlockCheck } from "../checks/blockCheck.ts";
 import { isDeposit } from "../checks/derivation.ts";
 import { forksThatBegin, parseRollupConfig, sequencerDrift, type RollupConfig } from "../checks/rollupConfig.ts";
-import { isRpcError } from "../rpc.ts";
 import { checkOrder } from "./order.ts";
 import { pendingFor, type PendingPorts } from "./pending.ts";
 import { termsOf, type Terms } from "./terms.ts";

@@ -1,8 +1,8 @@
 import type { FastifyInstance } from "fastify";
 
+import { isAuthorized } from "../../http/engineToken.ts";
+import type { Handler } from "../../http/rpcServer.ts";
 import type { Clock } from "../../runtime/clock.ts";
-import type { Handler } from "../proxy/jsonRpc.ts";
-import { isAuthorized } from "../engineToken.ts";
 import { createProxyServer, type ServerLimits } from "../proxy/server.ts";
 import { BlockBuilder, type BlockBuilderPorts } from "./blockBuilder.ts";
 

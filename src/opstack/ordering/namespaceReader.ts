@@ -1,9 +1,9 @@
+import { isRpcError, type RpcClient } from "../../http/rpcClient.ts";
 import type { NamespaceId } from "../../protocol/scalars.ts";
 import { sleep, type Clock } from "../../runtime/clock.ts";
 import type { Logger } from "../../runtime/logger.ts";
+import { createNotifier } from "../../runtime/notifier.ts";
 import type { Client, NamespaceContent } from "../../sdk/client.ts";
-import { createNotifier } from "../notifier.ts";
-import { isRpcError, type RpcClient } from "../rpc.ts";
 import { recoverSenders } from "./accounts.ts";
 import { NamespaceWindow } from "./namespaceWindow.ts";
 import { oldestFor, type Candidate } from "./order.ts";

@@ -1,18 +1,18 @@
 import type { FastifyInstance } from "fastify";
 
 import { createNativeBls } from "../../crypto/blsNative.ts";
+import { listen } from "../../http/listen.ts";
+import { callFor, createRpc } from "../../http/rpcClient.ts";
+import { Problems, READING_CREMA } from "../../program/problems.ts";
+import { readEngineSecret, readLeases } from "../../program/secrets.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
 import { sleep, systemClock } from "../../runtime/clock.ts";
-import { listen } from "../../runtime/listen.ts";
 import type { Logger } from "../../runtime/logger.ts";
 import { isAborted } from "../../runtime/timeLimit.ts";
 import { withoutRepeats } from "../../runtime/withoutRepeats.ts";
 import { clientFromNetworkFile } from "../../sdk/networkFile.ts";
 import { quantity } from "../payload.ts";
-import { Problems, READING_CREMA } from "../problems.ts";
 import { createProxyServer, PUBLIC_LIMITS } from "../proxy/server.ts";
-import { callFor, createRpc } from "../rpc.ts";
-import { readEngineSecret, readLeases } from "../secrets.ts";
 import { untilAnswered } from "../startup.ts";
 import type { OrderingConfig } from "./config.ts";
 import { createEngineProxy } from "./engineProxy.ts";

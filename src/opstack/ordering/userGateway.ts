@@ -2,12 +2,7 @@ import * as z from "zod";
 
 import { fromHex } from "../../codec/hex.ts";
 import type { Hash } from "../../crypto/hash.ts";
-import { NamespaceId } from "../../protocol/scalars.ts";
-import type { Clock } from "../../runtime/clock.ts";
-import type { Logger } from "../../runtime/logger.ts";
-import type { Client, Queued } from "../../sdk/client.ts";
-import { SdkError } from "../../sdk/errors.ts";
-import { hex, quantity } from "../payload.ts";
+import { callFor, RpcRefusedError, type RpcClient } from "../../http/rpcClient.ts";
 import {
   CallError,
   INVALID_PARAMS,
@@ -16,9 +11,14 @@ import {
   type Answer,
   type Call,
   type Handler,
-} from "../proxy/jsonRpc.ts";
+} from "../../http/rpcServer.ts";
+import { NamespaceId } from "../../protocol/scalars.ts";
+import type { Clock } from "../../runtime/clock.ts";
+import type { Logger } from "../../runtime/logger.ts";
+import type { Client, Queued } from "../../sdk/client.ts";
+import { SdkError } from "../../sdk/errors.ts";
+import { hex, quantity } from "../payload.ts";
 import { isPublic } from "../proxy/publicMethods.ts";
-import { callFor, RpcRefusedError, type RpcClient } from "../rpc.ts";
 import { gasShare } from "./order.ts";
 import { readUserTransaction, repeated, type UserTransaction } from "./userTransaction.ts";
 

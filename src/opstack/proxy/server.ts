@@ -1,8 +1,8 @@
 import fastify, { type FastifyInstance } from "fastify";
 
-import { limitConnections } from "../../gateway/http/connections.ts";
-import { allowCrossOrigin } from "../../gateway/http/crossOrigin.ts";
-import { answerBody, type ProxyLimits, type ProxyPorts } from "./jsonRpc.ts";
+import { limitConnections } from "../../http/connections.ts";
+import { allowCrossOrigin } from "../../http/crossOrigin.ts";
+import { answerBody, type ProxyLimits, type ProxyPorts } from "../../http/rpcServer.ts";
 
 export interface ServerLimits extends ProxyLimits {
   readonly bodyBytesMax: number;

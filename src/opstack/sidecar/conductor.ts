@@ -1,10 +1,10 @@
 import fastify, { type FastifyInstance } from "fastify";
 import * as z from "zod";
 
+import { CallError, INVALID_PARAMS, INVALID_REQUEST, METHOD_NOT_FOUND, SERVER_ERROR } from "../../http/rpcServer.ts";
+import { addStatusRoutes } from "../../http/statusRoutes.ts";
 import type { Logger } from "../../runtime/logger.ts";
 import { PAYLOAD_JSON_BYTES_MAX, parsePayload, type Payload } from "../payload.ts";
-import { CallError, INVALID_PARAMS, INVALID_REQUEST, METHOD_NOT_FOUND, SERVER_ERROR } from "../proxy/jsonRpc.ts";
-import { addStatusRoutes } from "../statusRoutes.ts";
 import type { Metrics } from "./metrics.ts";
 
 /** op-node gets this error if its block is not confirmed. */

@@ -8,7 +8,7 @@ import {
   type Values,
 } from "../../config/configTable.ts";
 import { flag, httpUrl, integer, list, oneOf, optional, port, text } from "../../config/fieldParsers.ts";
-import { LEASE_RELATION, SHARED_FIELDS } from "../sharedSettings.ts";
+import { LEASE_RELATION, SHARED_FIELDS } from "../../program/sharedSettings.ts";
 import { CHECKERS_MAX } from "../chain/settings.ts";
 import type { Peer } from "./peers.ts";
 

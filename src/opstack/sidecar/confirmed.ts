@@ -1,8 +1,8 @@
 import type { Hash } from "../../crypto/hash.ts";
-import type { BlockId } from "../chain/entry.ts";
+import { createNotifier } from "../../runtime/notifier.ts";
 import { SETTINGS_AGE_MS_MAX, settingsAgeMs, type ConfirmedChain, type InForce } from "../chain/confirmedChain.ts";
+import type { BlockId } from "../chain/entry.ts";
 import type { ReadStep } from "../chain/readChain.ts";
-import { createNotifier } from "../notifier.ts";
 
 /** Maximum number of confirmed block hashes to keep. op-node may offer the same block again for a while. */
 export const HASHES_MAX = 4_096;

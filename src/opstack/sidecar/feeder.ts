@@ -1,12 +1,12 @@
 import type { Hash } from "../../crypto/hash.ts";
+import type { Problems } from "../../program/problems.ts";
 import { sleep, type Clock } from "../../runtime/clock.ts";
+import { createNotifier } from "../../runtime/notifier.ts";
 import { isAborted, timeLimit } from "../../runtime/timeLimit.ts";
 import type { BlockEntry, BlockId } from "../chain/entry.ts";
 import { unpack, type Payload } from "../payload.ts";
-import type { Judge } from "./judge.ts";
-import { createNotifier } from "../notifier.ts";
-import type { Problems } from "../problems.ts";
 import type { Confirmed } from "./confirmed.ts";
+import type { Judge } from "./judge.ts";
 import { OP_NODE, type OpNode, type SyncStatus } from "./opNode.ts";
 
 /** Limits on the blocks buffered for op-node. */

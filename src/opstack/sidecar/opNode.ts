@@ -1,9 +1,9 @@
 import * as z from "zod";
 
 import { ZERO_HASH, type Hash } from "../../crypto/hash.ts";
+import type { Rpc } from "../../http/rpcClient.ts";
 import type { BlockId } from "../chain/entry.ts";
 import { hash, type Payload } from "../payload.ts";
-import type { Rpc } from "../rpc.ts";
 
 /** op-node's name in the status and in the log. */
 export const OP_NODE = "op-node (opNodeUrl)";

@@ -4,7 +4,7 @@ import type { Socket } from "node:net";
 import rateLimit from "@fastify/rate-limit";
 import fastify, { type FastifyInstance } from "fastify";
 
-import { limitParsing } from "../../runtime/httpParsing.ts";
+import { limitParsing } from "../../http/httpParsing.ts";
 import type { Attestation } from "./attestation.ts";
 import { ATTEST_PATH } from "./peers.ts";
 

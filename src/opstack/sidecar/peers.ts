@@ -2,10 +2,10 @@ import * as z from "zod";
 
 import { ED25519_SIGNATURE_BYTES } from "../../crypto/ed25519.ts";
 import { verifyEd25519Native } from "../../crypto/ed25519Native.ts";
+import { readBoundedBytes } from "../../http/boundedBody.ts";
+import { displayUrl, requestTo, urlBelow, withoutSecrets } from "../../http/httpAddress.ts";
 import { sleep, type Clock } from "../../runtime/clock.ts";
-import { readBoundedBytes } from "../../runtime/boundedBody.ts";
 import { reasonOf } from "../../runtime/errors.ts";
-import { displayUrl, requestTo, urlBelow, withoutSecrets } from "../../runtime/httpAddress.ts";
 import { isAborted, timeLimit } from "../../runtime/timeLimit.ts";
 import * as Entry from "../chain/entry.ts";
 import { keyOf, type Settings } from "../chain/settings.ts";

@@ -1,4 +1,4 @@
-import { describeProblems } from "../problems.ts";
+import { describeProblems } from "../../program/problems.ts";
 import type { Confirmed } from "./confirmed.ts";
 import type { SyncStatus } from "./opNode.ts";
 

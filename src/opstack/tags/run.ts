@@ -1,11 +1,11 @@
+import { listen } from "../../http/listen.ts";
+import { createRpc } from "../../http/rpcClient.ts";
+import { Problems } from "../../program/problems.ts";
 import { systemClock } from "../../runtime/clock.ts";
-import { listen } from "../../runtime/listen.ts";
 import type { Logger } from "../../runtime/logger.ts";
 import { aborted } from "../../runtime/timeLimit.ts";
 import { withoutRepeats } from "../../runtime/withoutRepeats.ts";
-import { Problems } from "../problems.ts";
 import { createProxyServer, PUBLIC_LIMITS } from "../proxy/server.ts";
-import { createRpc } from "../rpc.ts";
 import type { TagsConfig } from "./config.ts";
 import { ConfirmedBlock } from "./confirmedBlock.ts";
 import { createTagsHandler } from "./tagsHandler.ts";

@@ -1,4 +1,4 @@
-import { CallError, METHOD_NOT_FOUND, type Handler } from "../proxy/jsonRpc.ts";
+import { CallError, METHOD_NOT_FOUND, type Handler } from "../../http/rpcServer.ts";
 import { isPublic } from "../proxy/publicMethods.ts";
 import { usesTags, withoutTags, type BlockTag } from "./blockTags.ts";
 import type { ConfirmedBlock } from "./confirmedBlock.ts";

@@ -5,6 +5,7 @@ import { PassThrough } from "node:stream";
 import { afterEach, describe, expect, it } from "vitest";
 import * as z from "zod";
 
+import * as Views from "../../../src/api/views.ts";
 import {
   ARRIVING_BYTES_PER_ADDRESS_MAX,
   ArrivingRequests,
@@ -16,12 +17,11 @@ import {
 } from "../../../src/gateway/http/load.ts";
 import { OCTETS } from "../../../src/gateway/http/routes.ts";
 import { createApi, type ApiDependencies } from "../../../src/gateway/http/server.ts";
-import * as Views from "../../../src/api/views.ts";
+import { PIECES_MAX, PIPELINED_MAX } from "../../../src/http/httpParsing.ts";
 import { NamespaceId } from "../../../src/protocol/scalars.ts";
 import * as Transaction from "../../../src/protocol/Transaction.ts";
 import { systemClock, type Clock } from "../../../src/runtime/clock.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
-import { PIECES_MAX, PIPELINED_MAX } from "../../../src/runtime/httpParsing.ts";
 import { manualClock } from "../../support/manualClock.ts";
 import { Chain, config, makeCommittee } from "./chain.ts";
 import { memoryNode } from "./memoryNode.ts";

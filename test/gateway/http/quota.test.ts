@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 
-import { Quota } from "../../../src/gateway/http/quota.ts";
+import { Quota } from "../../../src/http/quota.ts";
 
 const MAX = 16;
 

@@ -1,9 +1,9 @@
 import * as Header from "../../../src/protocol/Header.ts";
 import { Height } from "../../../src/protocol/scalars.ts";
 import type { CremaBlock } from "../../../src/rollup/input.ts";
+import { createNotifier } from "../../../src/runtime/notifier.ts";
 import type { Client, NamespaceContent, Submission } from "../../../src/sdk/client.ts";
 import { EndpointsError } from "../../../src/sdk/errors.ts";
-import { createNotifier } from "../../../src/opstack/notifier.ts";
 import { cremaBlock } from "../../rollup/toyRollup.ts";
 
 /** An in-memory Crema namespace. Every submission is final in the next block. */

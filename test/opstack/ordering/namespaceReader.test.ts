@@ -1,9 +1,9 @@
 import { afterEach, beforeAll, describe, expect, it } from "vitest";
 
 import { fromHex } from "../../../src/codec/hex.ts";
+import type { RpcClient } from "../../../src/http/rpcClient.ts";
 import { NamespaceReader } from "../../../src/opstack/ordering/namespaceReader.ts";
 import { inOrder, type Account } from "../../../src/opstack/ordering/order.ts";
-import type { RpcClient } from "../../../src/opstack/rpc.ts";
 import { Height, NamespaceId } from "../../../src/protocol/scalars.ts";
 import { systemClock, type Clock } from "../../../src/runtime/clock.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";

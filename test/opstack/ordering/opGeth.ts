@@ -3,10 +3,10 @@ import { Transaction } from "ethers";
 import { fromHex, type Hex } from "../../../src/codec/hex.ts";
 import { Writer } from "../../../src/codec/writer.ts";
 import { keccakHash, toHash, type Hash } from "../../../src/crypto/hash.ts";
+import { RpcRefusedError, type RpcClient } from "../../../src/http/rpcClient.ts";
 import { attributesDeposit } from "../../../src/opstack/checks/deposits.ts";
 import { isDeposit } from "../../../src/opstack/checks/derivation.ts";
 import type { Account } from "../../../src/opstack/ordering/order.ts";
-import { RpcRefusedError, type RpcClient } from "../../../src/opstack/rpc.ts";
 import { GWEI, NOW } from "./candidates.ts";
 
 interface Attributes {

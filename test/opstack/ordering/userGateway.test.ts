@@ -2,9 +2,9 @@ import { beforeEach, describe, expect, it } from "vitest";
 
 import { fromHex, toHex } from "../../../src/codec/hex.ts";
 import { keccakHash } from "../../../src/crypto/hash.ts";
-import { readUserTransaction } from "../../../src/opstack/ordering/userTransaction.ts";
+import { RpcRefusedError, type RpcClient } from "../../../src/http/rpcClient.ts";
 import { PENDING_POLL_MS, UserGateway } from "../../../src/opstack/ordering/userGateway.ts";
-import { RpcRefusedError, type RpcClient } from "../../../src/opstack/rpc.ts";
+import { readUserTransaction } from "../../../src/opstack/ordering/userTransaction.ts";
 import type { Clock } from "../../../src/runtime/clock.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
 import type { Client } from "../../../src/sdk/client.ts";

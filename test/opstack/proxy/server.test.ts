@@ -1,11 +1,11 @@
 import type { FastifyInstance } from "fastify";
 import { afterEach, describe, expect, it } from "vitest";
 
-import { engineToken, isAuthorized } from "../../../src/opstack/engineToken.ts";
-import { CallError, type Handler } from "../../../src/opstack/proxy/jsonRpc.ts";
+import { engineToken, isAuthorized } from "../../../src/http/engineToken.ts";
+import { createRpc } from "../../../src/http/rpcClient.ts";
+import { CallError, type Handler } from "../../../src/http/rpcServer.ts";
 import { isPublic } from "../../../src/opstack/proxy/publicMethods.ts";
 import { createProxyServer, PUBLIC_LIMITS } from "../../../src/opstack/proxy/server.ts";
-import { createRpc } from "../../../src/opstack/rpc.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
 
 const servers: FastifyInstance[] = [];

@@ -1,9 +1,9 @@
 import { rmSync } from "node:fs";
 
-import { whole } from "../../../src/cli/options.ts";
 import { createLayout } from "../../../src/localnet/layout.ts";
 import { findBinaries, type Binaries } from "../../../src/localnet/opStack/binaries.ts";
 import { createProcesses } from "../../../src/localnet/processes.ts";
+import { whole } from "../../../src/program/options.ts";
 import { commandLine, list } from "../../support/commandLine.ts";
 import { runScenarios } from "./run.ts";
 import { SCENARIOS } from "./scenarios.ts";

@@ -9,16 +9,16 @@ import { join } from "node:path";
 import { parseEther, toQuantity, Wallet } from "ethers";
 import { z } from "zod";
 
-import { whole } from "../../../src/cli/options.ts";
+import { fromHex, toHex } from "../../../src/codec/hex.ts";
+import { Writer } from "../../../src/codec/writer.ts";
+import { toHash } from "../../../src/crypto/hash.ts";
+import { createRpc } from "../../../src/http/rpcClient.ts";
 import { createLayout } from "../../../src/localnet/layout.ts";
 import { findBinaries } from "../../../src/localnet/opStack/binaries.ts";
 import { genesisFile } from "../../../src/localnet/opStack/genesis.ts";
 import { createNodeSet, PORTS_PER_SET } from "../../../src/localnet/opStack/nodeSet.ts";
 import { freePorts } from "../../../src/localnet/ports.ts";
 import { createProcesses } from "../../../src/localnet/processes.ts";
-import { fromHex, toHex } from "../../../src/codec/hex.ts";
-import { Writer } from "../../../src/codec/writer.ts";
-import { toHash } from "../../../src/crypto/hash.ts";
 import { attributesDeposit } from "../../../src/opstack/checks/deposits.ts";
 import { isDeposit } from "../../../src/opstack/checks/derivation.ts";
 import { recoverSenders } from "../../../src/opstack/ordering/accounts.ts";
@@ -29,12 +29,12 @@ import { pendingFor } from "../../../src/opstack/ordering/pending.ts";
 import { termsOf } from "../../../src/opstack/ordering/terms.ts";
 import { readUserTransaction } from "../../../src/opstack/ordering/userTransaction.ts";
 import { parsePayload } from "../../../src/opstack/payload.ts";
-import { createRpc } from "../../../src/opstack/rpc.ts";
-import { readEngineSecret } from "../../../src/opstack/secrets.ts";
+import { whole } from "../../../src/program/options.ts";
+import { readEngineSecret } from "../../../src/program/secrets.ts";
 import { expectPresent } from "../../../src/runtime/assert.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
-import { seededRandom } from "../../support/seededRandom.ts";
 import { commandLine } from "../../support/commandLine.ts";
+import { seededRandom } from "../../support/seededRandom.ts";
 
 const { blocks, seed } = commandLine("order-fuzz", "builds blocks in the committee's order on a real op-geth")
   .option("--blocks <n>", "how many", whole(1, 100_000), 40)

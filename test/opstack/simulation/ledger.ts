@@ -1,15 +1,15 @@
 import { toHex } from "../../../src/codec/hex.ts";
 import { keccakHash } from "../../../src/crypto/hash.ts";
+import { localClusterConfig } from "../../../src/localnet/localCluster.ts";
 import * as Genesis from "../../../src/protocol/Genesis.ts";
 import type { Header } from "../../../src/protocol/Header.ts";
 import * as HeaderModule from "../../../src/protocol/Header.ts";
 import { Height, type NamespaceId } from "../../../src/protocol/scalars.ts";
 import type { Clock } from "../../../src/runtime/clock.ts";
-import type { CallOptions } from "../../../src/sdk/deadline.ts";
+import { createNotifier } from "../../../src/runtime/notifier.ts";
 import type { FollowNamespaceOptions, NamespaceContent, Submission } from "../../../src/sdk/client.ts";
-import { createNotifier } from "../../../src/opstack/notifier.ts";
+import type { CallOptions } from "../../../src/sdk/deadline.ts";
 import type { Scheduler } from "../../simulation/virtualTime.ts";
-import { localClusterConfig } from "../../../src/localnet/localCluster.ts";
 
 /** The part of the SDK that sidecars use. */
 export interface LedgerClient {

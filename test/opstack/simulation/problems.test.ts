@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from "vitest";
 
 import { ZERO_HASH } from "../../../src/crypto/hash.ts";
+import { RpcRefusedError } from "../../../src/http/rpcClient.ts";
 import type { Checkpoint } from "../../../src/opstack/chain/checkpoint.ts";
-import { RpcRefusedError } from "../../../src/opstack/rpc.ts";
 import { Height } from "../../../src/protocol/scalars.ts";
 import { expectPresent } from "../../../src/runtime/assert.ts";
 import { ProblemError } from "../../../src/sdk/errors.ts";

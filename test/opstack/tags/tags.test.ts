@@ -1,11 +1,11 @@
 import { describe, expect, it } from "vitest";
 
 import { toHash } from "../../../src/crypto/hash.ts";
-import { Problems } from "../../../src/opstack/problems.ts";
-import { CallError } from "../../../src/opstack/proxy/jsonRpc.ts";
+import { CallError } from "../../../src/http/rpcServer.ts";
 import { withoutTags, type BlockTag } from "../../../src/opstack/tags/blockTags.ts";
 import { ConfirmedBlock } from "../../../src/opstack/tags/confirmedBlock.ts";
 import { createTagsHandler } from "../../../src/opstack/tags/tagsHandler.ts";
+import { Problems } from "../../../src/program/problems.ts";
 import type { Clock } from "../../../src/runtime/clock.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
 

@@ -1,7 +1,7 @@
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 
-import { codeOf, isPathError, messageOf } from "./errors.ts";
-import type { Logger } from "./logger.ts";
+import { codeOf, isPathError, messageOf } from "../runtime/errors.ts";
+import type { Logger } from "../runtime/logger.ts";
 
 export const SECRET_FILE_BYTES_MAX = 1024 * 1024;
 /** The permissions of the file's group and of other users. */

@@ -1,7 +1,7 @@
 import * as z from "zod";
 
-import type { Logger } from "../../runtime/logger.ts";
-import { RpcRefusedError, RpcUnavailableError, type RpcClient } from "../rpc.ts";
+import type { Logger } from "../runtime/logger.ts";
+import { RpcRefusedError, RpcUnavailableError, type RpcClient } from "./rpcClient.ts";
 
 export interface Call {
   readonly method: string;

@@ -1,6 +1,6 @@
-import { sleep, systemClock, type Clock } from "./clock.ts";
-import { ConfigError } from "./configError.ts";
-import { codeOf, messageOf } from "./errors.ts";
+import { sleep, systemClock, type Clock } from "../runtime/clock.ts";
+import { ConfigError } from "../runtime/configError.ts";
+import { codeOf, messageOf } from "../runtime/errors.ts";
 
 /** A predecessor that is still exiting may hold the port for a moment. */
 export const LISTEN_RETRIES_MAX = 6;

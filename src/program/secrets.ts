@@ -2,8 +2,8 @@ import { fromHex, isHex } from "../codec/hex.ts";
 import { ConfigError } from "../config/configTable.ts";
 import type { NamespaceId } from "../protocol/scalars.ts";
 import type { Logger } from "../runtime/logger.ts";
-import { readSecretFile, SecretFileError } from "../runtime/secretFile.ts";
 import { leaseWithKey, type ClientLease } from "../sdk/lease.ts";
+import { readSecretFile, SecretFileError } from "./secretFile.ts";
 
 const SECRET_BYTES = 32;
 

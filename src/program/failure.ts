@@ -1,6 +1,7 @@
 import { isError } from "ethers";
 
 import { OtherChainError } from "../chain/chainStore.ts";
+import { toJson } from "../cli/report.ts";
 import { ConfigError, EXIT_CONFIG } from "../config/configTable.ts";
 import { AddressBookError } from "../l1/deployment/addressBook.ts";
 import { ProfileError } from "../l1/staking/profile.ts";
@@ -11,11 +12,10 @@ import { SettingsError } from "../opstack/chain/settings.ts";
 import { AssertionError } from "../runtime/assert.ts";
 import { messageOf } from "../runtime/errors.ts";
 import { mayPass } from "../runtime/mayPass.ts";
-import { SecretFileError } from "../runtime/secretFile.ts";
 import { NetworkFileError } from "../sdk/networkFile.ts";
-import { KeystoreError } from "../signer/keystore.ts";
+import { KeystoreError } from "./keystore.ts";
 import { OptionError } from "./options.ts";
-import { toJson } from "./report.ts";
+import { SecretFileError } from "./secretFile.ts";
 import { printNotice, print } from "./terminal.ts";
 
 const EXIT_FAILURE = 1;

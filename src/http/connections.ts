@@ -2,11 +2,11 @@ import type { IncomingMessage, Server } from "node:http";
 import { BlockList, isIPv6 } from "node:net";
 import type { Duplex } from "node:stream";
 
-import { addressGroup } from "../../network/networkField.ts";
-import { limitParsing } from "../../runtime/httpParsing.ts";
-import { setNewest } from "../../runtime/keepNewest.ts";
-import type { IsPreferred } from "./lessees.ts";
-import type { ApiOptions } from "./options.ts";
+import type { IsPreferred } from "../gateway/http/lessees.ts";
+import type { ApiOptions } from "../gateway/http/options.ts";
+import { addressGroup } from "../network/networkField.ts";
+import { setNewest } from "../runtime/keepNewest.ts";
+import { limitParsing } from "./httpParsing.ts";
 import { Quota } from "./quota.ts";
 
 type Limits = Pick<ApiOptions, "connectionsMax" | "connectionsPerAddressMax" | "proxies">;

@@ -1,7 +1,7 @@
 import { ZeroAddress, type ErrorDescription } from "ethers";
 
-import { contractInterface, type ContractName } from "../l1/contracts.ts";
-import { when } from "./format.ts";
+import { when } from "../cli/format.ts";
+import { contractInterface, type ContractName } from "./contracts.ts";
 
 /** The contracts whose errors a call can return. Names of errors are unique. */
 const CONTRACTS: readonly ContractName[] = [

@@ -1,13 +1,13 @@
 import { isCallException, isError, Wallet, type BaseWallet, type TransactionReceipt } from "ethers";
 
 import { ConfigError } from "../config/configTable.ts";
-import { createL1Client, type L1Client } from "../l1/rpc/l1Client.ts";
-import { awaitReceipt, type Outcome, type Sent } from "../l1/rpc/receipt.ts";
-import { REPEAT_DELAYS_MS } from "../l1/rpc/repeater.ts";
+import { readPasswordFile } from "../program/keystore.ts";
 import { systemClock } from "../runtime/clock.ts";
 import { silentLogger } from "../runtime/logger.ts";
-import { readPasswordFile } from "../signer/keystore.ts";
 import { describeRevert, parseRevert } from "./revert.ts";
+import { createL1Client, type L1Client } from "./rpc/l1Client.ts";
+import { awaitReceipt, type Outcome, type Sent } from "./rpc/receipt.ts";
+import { REPEAT_DELAYS_MS } from "./rpc/repeater.ts";
 
 /** How long a command keeps retrying a request while the endpoint is rate-limiting it. */
 const L1_PATIENCE_MS = 120_000;

@@ -1,7 +1,7 @@
-import { ConfigError, parseConfigFile } from "../config/configTable.ts";
-import type { AddressBook } from "../l1/deployment/addressBook.ts";
-import * as ClusterConfig from "../protocol/ClusterConfig.ts";
-import * as Genesis from "../protocol/Genesis.ts";
+import { ConfigError, parseConfigFile } from "../../config/configTable.ts";
+import * as ClusterConfig from "../../protocol/ClusterConfig.ts";
+import * as Genesis from "../../protocol/Genesis.ts";
+import type { AddressBook } from "./addressBook.ts";
 
 /** Reads the cluster config. Throws `ConfigError`. */
 export function readClusterFile(path: string): ClusterConfig.ClusterConfig {

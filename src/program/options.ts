@@ -1,7 +1,7 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
 
 import { flagName, type Sources, type Table } from "../config/configTable.ts";
-import { checksumOf } from "../l1/checksum.ts";
+import { checksumOf } from "../crypto/checksum.ts";
 
 /** Adds one option per setting of a table, and `--config` for the file. */
 export function addSettings(command: Command, table: Table): Command {

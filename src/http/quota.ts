@@ -1,4 +1,4 @@
-import type { IsPreferred } from "./lessees.ts";
+import type { IsPreferred } from "../gateway/http/lessees.ts";
 
 /** The part of the total that preferred addresses share equally, safe from eviction. */
 const PROTECTED_SHARE = 1 / 2;

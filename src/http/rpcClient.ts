@@ -1,10 +1,10 @@
 import * as z from "zod";
 
-import { readBoundedText } from "../runtime/boundedBody.ts";
 import { systemClock, type Clock } from "../runtime/clock.ts";
 import { reasonOf } from "../runtime/errors.ts";
-import { displayUrl, requestTo, withoutSecrets } from "../runtime/httpAddress.ts";
+import { readBoundedText } from "./boundedBody.ts";
 import { engineToken } from "./engineToken.ts";
+import { displayUrl, requestTo, withoutSecrets } from "./httpAddress.ts";
 
 /** Maximum response size. A block with 60 million gas of calldata takes about half of this. */
 export const ANSWER_BYTES_MAX = 32 * 1024 * 1024;

@@ -1,8 +1,8 @@
 import type * as z from "zod";
 
-import { readBoundedText } from "../runtime/boundedBody.ts";
 import { reasonOf } from "../runtime/errors.ts";
-import { displayUrl, requestTo, urlBelow, withoutSecrets } from "../runtime/httpAddress.ts";
+import { readBoundedText } from "./boundedBody.ts";
+import { displayUrl, requestTo, urlBelow, withoutSecrets } from "./httpAddress.ts";
 
 const ANSWER_BYTES_MAX = 64 * 1024;
 

@@ -5,8 +5,8 @@ import { promisify } from "node:util";
 import { z } from "zod";
 
 import type { Random } from "../runtime/random.ts";
-import { readSecretFile, SecretFileError } from "../runtime/secretFile.ts";
 import type { FileSystem } from "../storage/fileSystem.ts";
+import { readSecretFile, SecretFileError } from "./secretFile.ts";
 
 /** Secret keys in files that are encrypted with a password, as in EIP-2335 version 4. */
 
