@@ -2,7 +2,7 @@ import { SEATS_MAX } from "../protocol/Committee.ts";
 import type { Transaction } from "../protocol/Transaction.ts";
 import type { Clock } from "../runtime/clock.ts";
 import { setNewest } from "../runtime/keepNewest.ts";
-import type { Lease } from "./leases.ts";
+import type { Lease } from "../protocol/Lease.ts";
 import { ENTRY_BYTES } from "./mempool.ts";
 import type { OpenedPayload } from "./openPayload.ts";
 

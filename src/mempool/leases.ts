@@ -1,19 +1,7 @@
 import { verifyEd25519Native } from "../crypto/ed25519Native.ts";
 import type { Hash } from "../crypto/hash.ts";
-import type { NamespaceId } from "../protocol/scalars.ts";
+import type { Lease } from "../protocol/Lease.ts";
 import * as Transaction from "../protocol/Transaction.ts";
-
-/** Bandwidth that was sold on L1. */
-export interface Lease {
-  readonly id: bigint;
-  readonly namespace: NamespaceId;
-  /** Ed25519 public key, 32 bytes. */
-  readonly submitter: Uint8Array;
-  readonly bytesPerSecond: number;
-  /** The lease period, in milliseconds since the Unix epoch. */
-  readonly fromMs: bigint;
-  readonly untilMs: bigint;
-}
 
 /** A transaction in a block that names a lease. */
 export interface LeasedTransaction extends Transaction.Transaction {

@@ -3,7 +3,7 @@ import * as z from "zod";
 import { fromHex } from "../codec/hex.ts";
 import { encodeRlp, rlpInteger, type RlpValue } from "../codec/rlp.ts";
 import { hashBytes, keccak256, keccakHash, type Hash } from "../crypto/hash.ts";
-import { quantity } from "../l1/rpc/quantity.ts";
+import { quantity } from "../codec/schemas.ts";
 import type { Payload } from "./payload.ts";
 
 const hex = z.string().regex(/^0x(?:[0-9a-fA-F]{2})*$/);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 
 import { Bandwidth, DEBT_MS_MAX, RESERVE_MS } from "../../src/mempool/bandwidth.ts";
-import type { Lease } from "../../src/mempool/leases.ts";
+import type { Lease } from "../../src/protocol/Lease.ts";
 import { ENTRY_BYTES } from "../../src/mempool/mempool.ts";
 import { withHashes } from "../../src/mempool/openPayload.ts";
 import * as Payload from "../../src/protocol/Payload.ts";

@@ -1,7 +1,8 @@
 import { describe, expect, it } from "vitest";
 
 import { keccakHash, ZERO_HASH } from "../../src/crypto/hash.ts";
-import { EXPIRY_MS_MAX, LeaseBook, type Lease, type LeasedTransaction } from "../../src/mempool/leases.ts";
+import { EXPIRY_MS_MAX, LeaseBook, type LeasedTransaction } from "../../src/mempool/leases.ts";
+import type { Lease } from "../../src/protocol/Lease.ts";
 import { NamespaceId } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
 import { createLeaseUser, leaseWithKey, submitterOf } from "../../src/sdk/lease.ts";

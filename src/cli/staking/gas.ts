@@ -3,7 +3,7 @@ import { z } from "zod";
 
 import { explained } from "../../l1/account.ts";
 import { isL1Unavailable } from "../../l1/rpc/l1Errors.ts";
-import { quantity } from "../../l1/rpc/quantity.ts";
+import { quantity } from "../../codec/schemas.ts";
 import { allowanceOf, approvalOf, type Spending } from "../../l1/staking/allowance.ts";
 import type { Account } from "./connection.ts";
 import type { Call } from "./submission.ts";

@@ -1,5 +1,5 @@
 import type { Hash } from "../../crypto/hash.ts";
-import type { Lease } from "../../mempool/leases.ts";
+import type { Lease } from "../../protocol/Lease.ts";
 import type { Height } from "../../protocol/scalars.ts";
 import { codeOf, messageOf } from "../../runtime/errors.ts";
 import { lightClientAt } from "../contracts.ts";

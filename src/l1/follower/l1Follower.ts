@@ -1,5 +1,5 @@
 import type { Hash } from "../../crypto/hash.ts";
-import type { Lease } from "../../mempool/leases.ts";
+import type { Lease } from "../../protocol/Lease.ts";
 import type * as Committee from "../../protocol/Committee.ts";
 import { FIRST_COMMITTEE, NO_COMMITTEE, type CommitteeId } from "../../protocol/scalars.ts";
 import type { Clock } from "../../runtime/clock.ts";

@@ -1,5 +1,5 @@
 import type { Hash } from "../../crypto/hash.ts";
-import type { Lease } from "../../mempool/leases.ts";
+import type { Lease } from "../../protocol/Lease.ts";
 import type * as Committee from "../../protocol/Committee.ts";
 import type { Resume } from "../../protocol/Resume.ts";
 import type { CommitteeId, Height } from "../../protocol/scalars.ts";

@@ -1,7 +1,7 @@
 import type { Interface } from "ethers";
 
 import { fromHex } from "../../codec/hex.ts";
-import type { Lease } from "../../mempool/leases.ts";
+import type { Lease } from "../../protocol/Lease.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
 import type { L1Log } from "../rpc/l1Data.ts";
 import { L1DataError } from "../rpc/l1Errors.ts";

@@ -5,7 +5,7 @@ import type { Hex } from "../../codec/hex.ts";
 import type { Hash } from "../../crypto/hash.ts";
 import { messageOf } from "../../runtime/errors.ts";
 import { L1DataError } from "../rpc/l1Errors.ts";
-import { quantity } from "../rpc/quantity.ts";
+import { quantity } from "../../codec/schemas.ts";
 
 /** Sends a JSON-RPC request to L1. */
 export type L1Request = (method: string, params: readonly unknown[]) => Promise<unknown>;

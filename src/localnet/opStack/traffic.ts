@@ -1,7 +1,7 @@
 import { keccak256, type Wallet } from "ethers";
 
 import type { Rpc } from "../../http/rpcClient.ts";
-import { quantity } from "../../l1/rpc/quantity.ts";
+import { quantity } from "../../codec/schemas.ts";
 import { sleep, systemClock } from "../../runtime/clock.ts";
 import { keepNewest } from "../../runtime/keepNewest.ts";
 

@@ -8,7 +8,7 @@ import * as Statement from "../../rollup/Statement.ts";
 import { DATA_BLOCKS_MAX } from "../../rollup/withSequencer.ts";
 import { sleep, type Clock } from "../../runtime/clock.ts";
 import type { Logger } from "../../runtime/logger.ts";
-import { createNotifier } from "../../runtime/notifier.ts";
+import { Notifier } from "../../runtime/notifier.ts";
 import type { Random } from "../../runtime/random.ts";
 import type { Client, NamespaceContent } from "../../sdk/client.ts";
 import { SdkError } from "../../sdk/errors.ts";
@@ -91,7 +91,7 @@ const l2Block = z.object({ number: quantity, hash, timestamp: quantity });
  */
 export class BondSigner {
   readonly #ports: BondSignerPorts;
-  readonly #changed = createNotifier();
+  readonly #changed = new Notifier();
   readonly #problems: Problems;
   #backlog = new Backlog();
   /** The last L1 origin that was found to be canonical. */
@@ -204,7 +204,7 @@ export class BondSigner {
       const { next } = this.#backlog;
       if (next === undefined || !this.#isEndpointFresh()) {
         if (this.#backlog.first === undefined) for (const part of [CHECKING, SUBMITTING]) this.#problems.worked(part);
-        await this.#changed.wait(signal);
+        await this.#changed.wait({ signal });
         continue;
       }
       try {
@@ -236,7 +236,7 @@ export class BondSigner {
     if (block === null) {
       // Our L1 node lags behind the committee's view of L1.
       this.#problems.failed(CHECKING, `the node does not have block ${String(l1Origin.number)} yet`, GRACE_MS);
-      await this.#changed.wait(signal);
+      await this.#changed.wait({ signal });
     } else {
       const { first } = this.#backlog;
       this.#backlog.refuse("l1-origin");

@@ -2,7 +2,7 @@ import { isRpcError, type RpcClient } from "../../http/rpcClient.ts";
 import type { NamespaceId } from "../../protocol/scalars.ts";
 import { sleep, type Clock } from "../../runtime/clock.ts";
 import type { Logger } from "../../runtime/logger.ts";
-import { createNotifier } from "../../runtime/notifier.ts";
+import { Notifier } from "../../runtime/notifier.ts";
 import type { Client, NamespaceContent } from "../../sdk/client.ts";
 import { recoverSenders } from "./accounts.ts";
 import { NamespaceWindow } from "./namespaceWindow.ts";
@@ -34,7 +34,7 @@ export class NamespaceReader {
   readonly #closed = new AbortController();
   #reading: Reading | undefined;
   #newestMs = 0n;
-  readonly #changed = createNotifier();
+  readonly #changed = new Notifier();
 
   constructor(options: NamespaceReaderOptions) {
     this.#options = options;
@@ -52,7 +52,7 @@ export class NamespaceReader {
       this.#closed.signal.throwIfAborted();
       const { window } = this.#readingFor(block);
       if (window.isCompleteFor(block)) return window;
-      await this.#changed.wait(signal);
+      await this.#changed.wait({ signal });
     }
   }
 
@@ -104,7 +104,7 @@ export class NamespaceReader {
       const candidates = await this.#candidatesIn(block, signal);
       window.add(block.header.timestamp, candidates);
       this.#changed.notify();
-      while (window.readToMs > this.#newestMs + AHEAD_MS && !signal.aborted) await this.#changed.wait(signal);
+      while (window.readToMs > this.#newestMs + AHEAD_MS && !signal.aborted) await this.#changed.wait({ signal });
     }
   }
 

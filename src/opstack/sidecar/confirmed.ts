@@ -1,5 +1,5 @@
 import type { Hash } from "../../crypto/hash.ts";
-import { createNotifier } from "../../runtime/notifier.ts";
+import { Notifier } from "../../runtime/notifier.ts";
 import { SETTINGS_AGE_MS_MAX, settingsAgeMs, type ConfirmedChain, type InForce } from "../chain/confirmedChain.ts";
 import type { BlockId } from "../chain/entry.ts";
 import type { ReadStep } from "../chain/readChain.ts";
@@ -9,7 +9,7 @@ export const HASHES_MAX = 4_096;
 
 /** The confirmed chain, as far as this sidecar has read it. */
 export class Confirmed {
-  readonly #changed = createNotifier();
+  readonly #changed = new Notifier();
   readonly #hashes = new Map<bigint, Hash>();
   #state: ConfirmedChain;
   #isCaughtUp = false;
@@ -84,6 +84,6 @@ export class Confirmed {
 
   /** Resolves when `isMet` returns true, or when the signal aborts. */
   async until(isMet: () => boolean, signal: AbortSignal): Promise<void> {
-    while (!isMet() && !signal.aborted) await this.#changed.wait(signal);
+    while (!isMet() && !signal.aborted) await this.#changed.wait({ signal });
   }
 }

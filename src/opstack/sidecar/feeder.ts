@@ -1,7 +1,7 @@
 import type { Hash } from "../../crypto/hash.ts";
 import type { Problems } from "../../program/problems.ts";
 import { sleep, type Clock } from "../../runtime/clock.ts";
-import { createNotifier } from "../../runtime/notifier.ts";
+import { Notifier } from "../../runtime/notifier.ts";
 import { isAborted, timeLimit } from "../../runtime/timeLimit.ts";
 import type { BlockEntry, BlockId } from "../chain/entry.ts";
 import { unpack, type Payload } from "../payload.ts";
@@ -44,7 +44,7 @@ interface Held {
 /** Sends missing confirmed blocks to op-node, after checking those that are not on L1 yet. */
 export class Feeder {
   readonly #ports: FeederPorts;
-  readonly #changed = createNotifier();
+  readonly #changed = new Notifier();
   readonly #held = new Map<bigint, Held>();
   #bytes = 0;
   #status: SyncStatus | undefined;
@@ -125,7 +125,7 @@ export class Feeder {
   /** TURN-3: sends the confirmed block to op-node before op-node learns that its own block lost. Gives up when the signal aborts. */
   async deliver(number: bigint, signal: AbortSignal): Promise<void> {
     const { opNode, clock } = this.#ports;
-    while (this.#checked < number && !isAborted(signal)) await this.#changed.wait(signal);
+    while (this.#checked < number && !isAborted(signal)) await this.#changed.wait({ signal });
     const payload = this.#payload(number);
     if (payload === undefined || this.#ports.halted() !== undefined || isAborted(signal)) return;
     const limit = timeLimit(clock, OWN_PATIENCE_MS, signal);
@@ -157,7 +157,7 @@ export class Feeder {
       if (held === undefined) {
         // Blocks on L1 need no check.
         if (number <= confirmed.head.number && number <= (this.#status?.safe.number ?? 0n)) this.#checked = number;
-        else await this.#changed.wait(signal);
+        else await this.#changed.wait({ signal });
         continue;
       }
       const start = this.#start;
@@ -169,7 +169,7 @@ export class Feeder {
         continue;
       }
       halt(fault);
-      while (start === this.#start && !isAborted(signal)) await this.#changed.wait(signal);
+      while (start === this.#start && !isAborted(signal)) await this.#changed.wait({ signal });
     }
   }
 
@@ -205,7 +205,7 @@ export class Feeder {
         this.#status = undefined;
       }
       const limit = timeLimit(clock, POLL_MS, signal);
-      await Promise.race([sleep(clock, POLL_MS, limit.signal), this.#changed.wait(limit.signal)]);
+      await Promise.race([sleep(clock, POLL_MS, limit.signal), this.#changed.wait({ signal: limit.signal })]);
       limit.end();
     }
   }

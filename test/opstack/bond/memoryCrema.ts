@@ -1,7 +1,7 @@
 import * as Header from "../../../src/protocol/Header.ts";
 import { Height } from "../../../src/protocol/scalars.ts";
 import type { CremaBlock } from "../../../src/rollup/input.ts";
-import { createNotifier } from "../../../src/runtime/notifier.ts";
+import { Notifier } from "../../../src/runtime/notifier.ts";
 import type { Client, NamespaceContent, Submission } from "../../../src/sdk/client.ts";
 import { EndpointsError } from "../../../src/sdk/errors.ts";
 import { cremaBlock } from "../../rollup/toyRollup.ts";
@@ -9,7 +9,7 @@ import { cremaBlock } from "../../rollup/toyRollup.ts";
 /** An in-memory Crema namespace. Every submission is final in the next block. */
 export class MemoryCrema {
   readonly blocks: CremaBlock[] = [];
-  readonly #changed = createNotifier();
+  readonly #changed = new Notifier();
   l1Number: bigint;
   /** Submissions fail while this is set. */
   isDown = false;
@@ -61,7 +61,7 @@ export class MemoryCrema {
     while (!signal.aborted) {
       const block = this.blocks[at];
       if (block === undefined) {
-        await this.#changed.wait(signal);
+        await this.#changed.wait({ signal });
         continue;
       }
       at += 1;

@@ -6,7 +6,7 @@ import type { Header } from "../../../src/protocol/Header.ts";
 import * as HeaderModule from "../../../src/protocol/Header.ts";
 import { Height, type NamespaceId } from "../../../src/protocol/scalars.ts";
 import type { Clock } from "../../../src/runtime/clock.ts";
-import { createNotifier } from "../../../src/runtime/notifier.ts";
+import { Notifier } from "../../../src/runtime/notifier.ts";
 import type { FollowNamespaceOptions, NamespaceContent, Submission } from "../../../src/sdk/client.ts";
 import type { CallOptions } from "../../../src/sdk/deadline.ts";
 import type { Scheduler } from "../../simulation/virtualTime.ts";
@@ -31,7 +31,7 @@ const BLOCK_MS = 100;
  */
 export class Ledger {
   readonly blocks: Block[] = [];
-  readonly #changed = createNotifier();
+  readonly #changed = new Notifier();
   readonly #scheduler: Scheduler;
   readonly #originMs: number;
   readonly #known = new Set<string>();
@@ -97,7 +97,7 @@ export class Ledger {
         const isFinal = (): boolean => this.#final.has(key);
         while (!isFinal()) {
           signal.throwIfAborted();
-          await this.#changed.wait(signal);
+          await this.#changed.wait({ signal });
         }
         await travel();
         return { namespace, hash: keccakHash(data) } as Submission;
@@ -119,7 +119,7 @@ export class Ledger {
     for (let at = Number(from); !signal.aborted;) {
       const block = this.blocks[at];
       if (block === undefined) {
-        await this.#changed.wait(signal);
+        await this.#changed.wait({ signal });
         continue;
       }
       const isNewest = at === this.blocks.length - 1;

@@ -1,0 +1,4 @@
+/** Like `JSON.stringify`, but writes a bigint as a string of decimal digits. */
+export function toJson(value: unknown, indent?: number): string {
+  return JSON.stringify(value, (_name, part: unknown) => (typeof part === "bigint" ? part.toString() : part), indent);
+}
