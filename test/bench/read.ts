@@ -16,10 +16,10 @@ import * as Transaction from "../../src/protocol/Transaction.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
 import { systemRandom } from "../../src/runtime/random.ts";
-import { createClient } from "../../src/sdk/createClient.ts";
 import { pinnedCommittees } from "../../src/sdk/committees.ts";
-import { Chain, config, domain, EPOCH_LENGTH, genesis, makeCommittee } from "../gateway/http/chain.ts";
+import { createClient } from "../../src/sdk/createClient.ts";
 import { memoryNode } from "../gateway/http/memoryNode.ts";
+import { Chain, config, domain, EPOCH_LENGTH, genesis, makeCommittee } from "../support/chain.ts";
 import { commandLine, positive } from "../support/commandLine.ts";
 
 const NAMESPACE = NamespaceId(901_001n);

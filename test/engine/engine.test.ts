@@ -14,7 +14,7 @@ import * as Transaction from "../../src/protocol/Transaction.ts";
 import * as Vote from "../../src/protocol/Vote.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import { NEAR_BLOCKS } from "../../src/sync/catchUp.ts";
-import { fakeBls } from "../simulation/fakeBls.ts";
+import { fakeBls } from "../support/fakeBls.ts";
 import { fixedL1 } from "./support/fixedL1.ts";
 import { config, domain, epoch, members, peerOf, secrets, signedBy } from "./support/fourMembers.ts";
 import { isolatedCore, stopAll, type Said } from "./support/isolatedCore.ts";

@@ -20,7 +20,7 @@ import { fixedL1 } from "../engine/support/fixedL1.ts";
 import { committee, domain, epoch, members, peerOf } from "../engine/support/fourMembers.ts";
 import { certify, chainOf, finalize } from "../engine/support/signedChain.ts";
 import { scriptedMesh, type ScriptedMesh } from "../mesh/scriptedMesh.ts";
-import { fakeBls } from "../simulation/fakeBls.ts";
+import { fakeBls } from "../support/fakeBls.ts";
 import { holderOf, syncWorld } from "../sync/syncWorld.ts";
 
 const never = new AbortController().signal;

@@ -19,7 +19,7 @@ import { committeeOf, fixedL1 } from "../engine/support/fixedL1.ts";
 import { committee, config, domain, epoch, members, peerOf, secrets } from "../engine/support/fourMembers.ts";
 import { plainSigner } from "../engine/support/plainSigner.ts";
 import { scriptedMesh, type ScriptedMesh } from "../mesh/scriptedMesh.ts";
-import { fakeBls } from "../simulation/fakeBls.ts";
+import { fakeBls } from "../support/fakeBls.ts";
 import { manualClock } from "../support/manualClock.ts";
 import { memoryPayloads } from "../support/memoryPayloads.ts";
 import { createMemoryStore } from "../support/memoryStore.ts";

@@ -23,7 +23,7 @@ import * as Proofs from "../../src/lightclient/proofs.ts";
 import * as Payload from "../../src/protocol/Payload.ts";
 import { Epoch, Height, NamespaceId } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
-import { Chain, EPOCH_LENGTH, makeCommittee, type ChainBlock } from "./http/chain.ts";
+import { Chain, EPOCH_LENGTH, makeCommittee, type ChainBlock } from "../support/chain.ts";
 
 const committees = [makeCommittee(1), makeCommittee(2)];
 const namespace = NamespaceId(7n);

@@ -2,13 +2,13 @@ import { duplexPair, type Duplex } from "node:stream";
 
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
-import { serveGateway, CREDIT_BYTES, NodeChannel, REQUESTS_MAX, RESTORED_MAX } from "../../src/gateway/channel.ts";
-import { readFrames, writeFrame } from "../../src/runtime/frames.ts";
-import type { GatewayHost } from "../../src/gateway/link.ts";
-import { encodeRequest } from "../../src/gateway/channelRequest.ts";
 import type { SubmitOutcome } from "../../src/api/nodeQueries.ts";
+import { serveGateway, CREDIT_BYTES, NodeChannel, REQUESTS_MAX, RESTORED_MAX } from "../../src/gateway/channel.ts";
+import { encodeRequest } from "../../src/gateway/channelRequest.ts";
+import type { GatewayHost } from "../../src/gateway/link.ts";
 import { Height, NamespaceId } from "../../src/protocol/scalars.ts";
-import { config } from "./http/chain.ts";
+import { readFrames, writeFrame } from "../../src/runtime/frames.ts";
+import { config } from "../support/chain.ts";
 
 const { transactionBytesMax } = config.limits;
 const full = { namespace: NamespaceId(1n), envelope: new Uint8Array(transactionBytesMax) };

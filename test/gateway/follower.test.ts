@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
 import { Height, NamespaceId } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
-import { Chain, makeCommittee } from "./http/chain.ts";
+import { Chain, makeCommittee } from "../support/chain.ts";
 import { memoryNode, type MemoryNode } from "./http/memoryNode.ts";
 import { gatewayOf, type GatewayOfNode } from "./scriptedNode.ts";
 

@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
 
-import { FINALIZATIONS_MIN, observed, participationOf, type EpochRecord } from "../../src/gateway/participation.ts";
 import { PERIODS_MAX } from "../../src/api/views.ts";
+import { FINALIZATIONS_MIN, observed, participationOf, type EpochRecord } from "../../src/gateway/participation.ts";
 import { CommitteeId, ValidatorId } from "../../src/protocol/scalars.ts";
-import { Chain, certify, makeCommittee } from "./http/chain.ts";
 import * as Vote from "../../src/protocol/Vote.ts";
+import { Chain, certify, makeCommittee } from "../support/chain.ts";
 
 const [first, second] = [makeCommittee(1), makeCommittee(2)];
 const committeeOf = (id: CommitteeId) => [first, second].find(({ committee }) => committee.id === id)?.committee;

@@ -1,5 +1,6 @@
 import { duplexPair } from "node:stream";
 
+import type { NodeQueries } from "../../src/api/nodeQueries.ts";
 import type { PayloadFiles } from "../../src/chain/payloadFiles.ts";
 import type { FinalBlock } from "../../src/chain/records.ts";
 import { Archive } from "../../src/gateway/archive.ts";
@@ -7,15 +8,14 @@ import { serveGateway, NodeChannel } from "../../src/gateway/channel.ts";
 import { Follower } from "../../src/gateway/follower.ts";
 import type { GatewayHost, NodeLink } from "../../src/gateway/link.ts";
 import { createQueries } from "../../src/gateway/queries.ts";
-import type { NodeQueries } from "../../src/api/nodeQueries.ts";
 import * as Payload from "../../src/protocol/Payload.ts";
 import type { Height } from "../../src/protocol/scalars.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
-import { seededRandom } from "../support/seededRandom.ts";
-import { config } from "./http/chain.ts";
-import type { MemoryNode } from "./http/memoryNode.ts";
 import { SimulatedDisk } from "../storage/simulatedFileSystem.ts";
+import { config } from "../support/chain.ts";
 import { memoryPayloads } from "../support/memoryPayloads.ts";
+import { seededRandom } from "../support/seededRandom.ts";
+import type { MemoryNode } from "./http/memoryNode.ts";
 
 /** A fake node for testing a gateway. It stores each payload in a separate real file. */
 class ScriptedNode implements GatewayHost {

@@ -9,7 +9,7 @@ import { checkContracts } from "../../src/l1/deployment/contractCheck.ts";
 import { createL1Client } from "../../src/l1/rpc/l1Client.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
-import { config } from "../gateway/http/chain.ts";
+import { config } from "../support/chain.ts";
 
 const DEPLOYED_AT = 100;
 const book: AddressBook = {

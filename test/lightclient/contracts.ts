@@ -2,19 +2,19 @@ import type { HardhatEthers } from "@nomicfoundation/hardhat-ethers/types";
 import { network } from "hardhat";
 import { numberToBytesBE } from "@noble/curves/utils.js";
 
-import type { ConfirmationVerifier, L1LightClient } from "../../types/ethers-contracts/index.js";
 import { fromHex, toHex } from "../../src/codec/hex.ts";
 import { SECRET_KEY_BYTES, type SignatureWords } from "../../src/crypto/bls.ts";
 import { ZERO_HASH } from "../../src/crypto/hash.ts";
 import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
-import type { Parameters } from "./model/lightClient.ts";
 import type { Domain } from "../../src/protocol/Domain.ts";
 import * as Header from "../../src/protocol/Header.ts";
 import { CommitteeId, ValidatorId } from "../../src/protocol/scalars.ts";
-import { bls, EPOCH_LENGTH, genesis, type SecretCommittee } from "../gateway/http/chain.ts";
+import type { ConfirmationVerifier, L1LightClient } from "../../types/ethers-contracts/index.js";
 import { addValidators, deployWorld, install, rotate, type World } from "../contracts/support/world.ts";
+import { bls, EPOCH_LENGTH, genesis, type SecretCommittee } from "../support/chain.ts";
+import type { Parameters } from "./model/lightClient.ts";
 
-/** The real contracts on Hardhat's simulated L1, for the hand-made chain of `test/gateway/http/chain.ts`. */
+/** The real contracts on Hardhat's simulated L1, for the hand-made chain of `test/support/chain.ts`. */
 export interface Contracts {
   readonly ethers: HardhatEthers;
   readonly world: World;

@@ -1,19 +1,19 @@
 import fc from "fast-check";
 import { expect, it } from "vitest";
 
-import { hashFromBytes, keccakHash, type Hash } from "../../src/crypto/hash.ts";
 import { fromHex } from "../../src/codec/hex.ts";
+import { hashFromBytes, keccakHash, type Hash } from "../../src/crypto/hash.ts";
 import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
-import * as LightClient from "./model/lightClient.ts";
-import type { SignedResume } from "./model/resume.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import * as Epochs from "../../src/protocol/Epochs.ts";
 import * as Header from "../../src/protocol/Header.ts";
 import * as Resume from "../../src/protocol/Resume.ts";
 import { CommitteeId, Epoch, Height, U64_MAX, View } from "../../src/protocol/scalars.ts";
-import { bls, EPOCH_LENGTH, type SecretCommittee } from "../gateway/http/chain.ts";
 import { pathOf, rootOf } from "../contracts/support/merkle.ts";
+import { bls, EPOCH_LENGTH, type SecretCommittee } from "../support/chain.ts";
 import { NOT_ON_CURVE, OUTSIDE_SUBGROUP, IDENTITY, type InvalidSignature } from "./invalidSignatures.ts";
+import * as LightClient from "./model/lightClient.ts";
+import type { SignedResume } from "./model/resume.ts";
 import { Twin } from "./twins.ts";
 
 /**

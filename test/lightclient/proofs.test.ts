@@ -8,7 +8,7 @@ import * as Proofs from "../../src/lightclient/proofs.ts";
 import type * as Header from "../../src/protocol/Header.ts";
 import * as NamespaceTable from "../../src/protocol/NamespaceTable.ts";
 import { NamespaceId } from "../../src/protocol/scalars.ts";
-import { Chain, genesis, makeCommittee } from "../gateway/http/chain.ts";
+import { Chain, genesis, makeCommittee } from "../support/chain.ts";
 
 const envelopesOf = (count: number): Uint8Array[] => Array.from({ length: count }, (_, i) => Uint8Array.of(0, i));
 

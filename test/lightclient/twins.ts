@@ -1,22 +1,22 @@
 import { expect } from "vitest";
 
-import { advance } from "./model/advance.ts";
+import { toHex } from "../../src/codec/hex.ts";
+import type { SignatureWords } from "../../src/crypto/bls.ts";
+import { ZERO_HASH } from "../../src/crypto/hash.ts";
 import * as Checkpoint from "../../src/lightclient/checkpoint.ts";
 import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
 import type { ForkProof } from "../../src/lightclient/proofs.ts";
-import { freeze, freezeSlashed } from "./model/halt.ts";
-import * as LightClient from "./model/lightClient.ts";
-import { applyResume, resume, type SignedResume } from "./model/resume.ts";
-import { toHex } from "../../src/codec/hex.ts";
-import { ZERO_HASH } from "../../src/crypto/hash.ts";
 import * as Certificate from "../../src/protocol/Certificate.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import * as Header from "../../src/protocol/Header.ts";
 import { CommitteeId, type View } from "../../src/protocol/scalars.ts";
 import * as Vote from "../../src/protocol/Vote.ts";
-import type { SignatureWords } from "../../src/crypto/bls.ts";
-import { bls, Chain, certify, genesis, type SecretCommittee } from "../gateway/http/chain.ts";
+import { bls, Chain, certify, genesis, type SecretCommittee } from "../support/chain.ts";
 import { certificateOnL1, deployContracts, revertOf, signatureOnL1, type Contracts } from "./contracts.ts";
+import { advance } from "./model/advance.ts";
+import { freeze, freezeSlashed } from "./model/halt.ts";
+import * as LightClient from "./model/lightClient.ts";
+import { applyResume, resume, type SignedResume } from "./model/resume.ts";
 
 /**
  * Runs the TypeScript light client and the contract in lockstep. They must accept and reject the same calls, and end up

@@ -7,7 +7,7 @@ import { CommitteeId, Epoch, Height, View, type NamespaceId } from "../../src/pr
 import * as Transaction from "../../src/protocol/Transaction.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import type { NamespaceContent, NamespaceTransaction } from "../../src/sdk/client.ts";
-import { bls, genesis } from "../gateway/http/chain.ts";
+import { bls, genesis } from "../support/chain.ts";
 
 const SIGNATURE = bls.sign(new Uint8Array(32).fill(7), new Uint8Array(32));
 

@@ -13,9 +13,9 @@ import * as Transaction from "../../src/protocol/Transaction.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
 import type { Source } from "../../src/sync/fetcher.ts";
-import { Chain, config, makeCommittee } from "../gateway/http/chain.ts";
 import { memoryNode, type MemoryNode } from "../gateway/http/memoryNode.ts";
 import { gatewayOf, type GatewayOfNode } from "../gateway/scriptedNode.ts";
+import { Chain, config, makeCommittee } from "../support/chain.ts";
 
 const never = new AbortController().signal;
 const sourceAt = (url: string): Source => gatewaySource(url, config.limits, silentLogger);

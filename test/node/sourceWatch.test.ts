@@ -7,7 +7,7 @@ import { encodeAnswer } from "../../src/chain/question.ts";
 import { ZERO_HASH } from "../../src/crypto/hash.ts";
 import { SourceWatch } from "../../src/node/sourceWatch.ts";
 import { silentLogger, type LogFields } from "../../src/runtime/logger.ts";
-import { config } from "../gateway/http/chain.ts";
+import { config } from "../support/chain.ts";
 import { manualClock } from "../support/manualClock.ts";
 import { runCommand } from "../support/runCommand.ts";
 

@@ -10,8 +10,8 @@ import { createConductor } from "../../src/opstack/sidecar/conductor.ts";
 import { createMetrics as createSidecarMetrics } from "../../src/opstack/sidecar/metrics.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
-import { Chain, config, makeCommittee } from "../gateway/http/chain.ts";
 import { memoryNode, type MemoryNode } from "../gateway/http/memoryNode.ts";
+import { Chain, config, makeCommittee } from "../support/chain.ts";
 
 const DOCUMENT = fileURLToPath(new URL("../../docs/operating/health.md", import.meta.url));
 const TOKEN = "an admin token that is long enough";

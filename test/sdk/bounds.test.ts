@@ -5,7 +5,7 @@ import { systemClock } from "../../src/runtime/clock.ts";
 import { CACHED_COMMITTEES_MAX, cachedCommittees, type CommitteeSource } from "../../src/sdk/committees.ts";
 import { createClient, ENDPOINTS_MAX } from "../../src/sdk/createClient.ts";
 import { createTrust, REMEMBERED_HEADERS_MAX } from "../../src/sdk/trust.ts";
-import { bls, Chain, domain, EPOCH_LENGTH, finalize, GENESIS_MS, makeCommittee } from "../gateway/http/chain.ts";
+import { bls, Chain, domain, EPOCH_LENGTH, finalize, GENESIS_MS, makeCommittee } from "../support/chain.ts";
 import { network } from "./cluster.ts";
 
 const first = makeCommittee(1);

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
+import { toHash } from "../../src/crypto/hash.ts";
 import { createApi, type Api } from "../../src/gateway/http/server.ts";
 import type * as Committee from "../../src/protocol/Committee.ts";
 import * as Header from "../../src/protocol/Header.ts";
@@ -19,11 +20,10 @@ import {
   type Client,
   type CommitteeSource,
 } from "../../src/sdk/index.ts";
-import { toHash } from "../../src/crypto/hash.ts";
 import { deployRemote, note, viewL1 } from "../contracts/support/remote.ts";
-import { bls, Chain, config, EPOCH_LENGTH } from "../gateway/http/chain.ts";
 import { memoryNode, type MemoryNode } from "../gateway/http/memoryNode.ts";
 import { certificateOnL1, deployContracts, revertOf, type Contracts } from "../lightclient/contracts.ts";
+import { bls, Chain, config, EPOCH_LENGTH } from "../support/chain.ts";
 
 /** Tests that the real contracts accept the proofs that the SDK builds from a node's HTTP interface. */
 

@@ -36,10 +36,10 @@ import { addressOf, withGasMargin } from "../../src/sdk/swapContract.ts";
 import type { Swaps } from "../../types/ethers-contracts/index.js";
 import { deployOtherChain } from "../contracts/support/otherChain.ts";
 import { accountsOf, TOKENS } from "../contracts/support/world.ts";
-import { bls, Chain, config, EPOCH_LENGTH, GENESIS_MS } from "../gateway/http/chain.ts";
 import { memoryNode, type MemoryNode } from "../gateway/http/memoryNode.ts";
 import { certificateOnL1, deployContracts, type Contracts } from "../lightclient/contracts.ts";
 import * as Toy from "../rollup/toyRollup.ts";
+import { bls, Chain, config, EPOCH_LENGTH, GENESIS_MS } from "../support/chain.ts";
 import { createMemoryStore } from "../support/memoryStore.ts";
 import { clock, network as local, TRUST_SECONDS } from "./cluster.ts";
 

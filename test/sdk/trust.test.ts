@@ -6,9 +6,9 @@ import * as Certificate from "../../src/protocol/Certificate.ts";
 import * as Header from "../../src/protocol/Header.ts";
 import { CommitteeId, Epoch, Height, View } from "../../src/protocol/scalars.ts";
 import * as Vote from "../../src/protocol/Vote.ts";
+import { VerificationError } from "../../src/sdk/errors.ts";
 import { pinnedCommittees, type CommitteeSource, type VerificationFault } from "../../src/sdk/index.ts";
 import { NamespaceId } from "../../src/sdk/index.ts";
-import { VerificationError } from "../../src/sdk/errors.ts";
 import { createTrust, HEADER_DRIFT_SECONDS, type TrustOptions } from "../../src/sdk/trust.ts";
 import {
   bls,
@@ -19,7 +19,7 @@ import {
   finalize,
   GENESIS_MS,
   makeCommittee,
-} from "../gateway/http/chain.ts";
+} from "../support/chain.ts";
 import { clock, startCluster, tampering, TRUST_SECONDS, type Cluster } from "./cluster.ts";
 
 const first = makeCommittee(1);

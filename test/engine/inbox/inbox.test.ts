@@ -15,7 +15,7 @@ import * as Header from "../../../src/protocol/Header.ts";
 import * as History from "../../../src/protocol/History.ts";
 import { CommitteeId, Epoch, GENESIS_HEIGHT, View } from "../../../src/protocol/scalars.ts";
 import * as Vote from "../../../src/protocol/Vote.ts";
-import { fakeBls } from "../../simulation/fakeBls.ts";
+import { fakeBls } from "../../support/fakeBls.ts";
 import { committeeOf } from "../support/fixedL1.ts";
 import { committee, config, domain, epoch, members, membersFrom, peerOf, signedBy } from "../support/fourMembers.ts";
 import { openPayloads } from "../support/openPayloads.ts";

@@ -8,7 +8,7 @@ import type { PeerId } from "../../../src/network/transport.ts";
 import { View } from "../../../src/protocol/scalars.ts";
 import * as Vote from "../../../src/protocol/Vote.ts";
 import { WorkQueue } from "../../../src/runtime/workQueue.ts";
-import { fakeBls } from "../../simulation/fakeBls.ts";
+import { fakeBls } from "../../support/fakeBls.ts";
 import { domain, epoch, membersFrom, peerOf, signedBy } from "../support/fourMembers.ts";
 import { certify } from "../support/signedChain.ts";
 

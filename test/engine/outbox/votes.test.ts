@@ -4,8 +4,8 @@ import type { Event } from "../../../src/consensus/input.ts";
 
 import { shardsFor } from "../../../src/dispersal/dispersal.ts";
 import { SIGNING_MAX, Votes } from "../../../src/engine/outbox/votes.ts";
-import type { Message } from "../../../src/mesh/message.ts";
 import { openPayload } from "../../../src/mempool/openPayload.ts";
+import type { Message } from "../../../src/mesh/message.ts";
 import type { PeerId } from "../../../src/network/transport.ts";
 import * as Genesis from "../../../src/protocol/Genesis.ts";
 import * as Header from "../../../src/protocol/Header.ts";
@@ -13,7 +13,7 @@ import { View } from "../../../src/protocol/scalars.ts";
 import * as Vote from "../../../src/protocol/Vote.ts";
 import { expectPresent } from "../../../src/runtime/assert.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
-import { fakeBls } from "../../simulation/fakeBls.ts";
+import { fakeBls } from "../../support/fakeBls.ts";
 import { config, domain, epoch, membersFrom, peerOf, secrets } from "../support/fourMembers.ts";
 import { openPayloads, type OpenPayloads } from "../support/openPayloads.ts";
 import { plainSigner } from "../support/plainSigner.ts";

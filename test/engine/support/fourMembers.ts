@@ -5,8 +5,8 @@ import * as Genesis from "../../../src/protocol/Genesis.ts";
 import { Epoch, ValidatorId } from "../../../src/protocol/scalars.ts";
 import * as Vote from "../../../src/protocol/Vote.ts";
 import { expectPresent } from "../../../src/runtime/assert.ts";
-import { fakeBls } from "../../simulation/fakeBls.ts";
 import { quickConfig } from "../../simulation/world.ts";
+import { fakeBls } from "../../support/fakeBls.ts";
 import { committeeOf } from "./fixedL1.ts";
 
 /** A committee of four with equal weights, whose keys the test controls. */

@@ -7,7 +7,7 @@ import { expectPresent } from "../../../src/runtime/assert.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
 import { systemRandom } from "../../../src/runtime/random.ts";
 import { currentThread } from "../../../src/runtime/workQueue.ts";
-import { fakeBls } from "../../simulation/fakeBls.ts";
+import { fakeBls } from "../../support/fakeBls.ts";
 import { manualClock, type ManualClock } from "../../support/manualClock.ts";
 import { memoryPayloads } from "../../support/memoryPayloads.ts";
 import { createMemoryStore } from "../../support/memoryStore.ts";

@@ -13,9 +13,9 @@ import { CommitteeId, GENESIS_HEIGHT, Height, NamespaceId, View } from "../../..
 import * as Transaction from "../../../src/protocol/Transaction.ts";
 import * as Vote from "../../../src/protocol/Vote.ts";
 import { expectPresent } from "../../../src/runtime/assert.ts";
-import { fakeBls } from "../../simulation/fakeBls.ts";
-import { committee, config, epoch, members, membersFrom, signedBy } from "./fourMembers.ts";
 import { certificateOf } from "../../support/certificateOf.ts";
+import { fakeBls } from "../../support/fakeBls.ts";
+import { committee, config, epoch, members, membersFrom, signedBy } from "./fourMembers.ts";
 
 /** The commitment to the empty payload, for four equal members. */
 export const EMPTY = disperse(new Uint8Array(0), membersFrom(0).layout).commitment;

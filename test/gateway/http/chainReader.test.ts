@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { createChainReader, TREES_MAX } from "../../../src/gateway/http/chainReader.ts";
 import { NamespaceId } from "../../../src/protocol/scalars.ts";
 import * as Transaction from "../../../src/protocol/Transaction.ts";
-import { Chain, makeCommittee } from "./chain.ts";
+import { Chain, makeCommittee } from "../../support/chain.ts";
 import { memoryNode } from "./memoryNode.ts";
 
 it("caches the trees of TREES_MAX blocks, and evicts the oldest beyond that", async () => {

@@ -8,7 +8,7 @@ import { OCTETS, routes } from "../../../src/gateway/http/routes.ts";
 import { bodyLimit, createApi, type Api } from "../../../src/gateway/http/server.ts";
 import { systemClock } from "../../../src/runtime/clock.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
-import { Chain, config, makeCommittee } from "./chain.ts";
+import { Chain, config, makeCommittee } from "../../support/chain.ts";
 import { memoryNode, type MemoryNode } from "./memoryNode.ts";
 
 /** Every input gets a documented response, and never `internal`. */

@@ -22,8 +22,8 @@ import { NamespaceId } from "../../../src/protocol/scalars.ts";
 import * as Transaction from "../../../src/protocol/Transaction.ts";
 import { systemClock, type Clock } from "../../../src/runtime/clock.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
+import { Chain, config, makeCommittee } from "../../support/chain.ts";
 import { manualClock } from "../../support/manualClock.ts";
-import { Chain, config, makeCommittee } from "./chain.ts";
 import { memoryNode } from "./memoryNode.ts";
 
 /** A clock whose timers run a thousand times faster. */

@@ -1,14 +1,3 @@
-import type { Hash } from "../../../src/crypto/hash.ts";
-import { hashBytes, hashFromBytes } from "../../../src/crypto/hash.ts";
-import { observed, participationOf } from "../../../src/gateway/participation.ts";
-import { summaryOf } from "../../../src/gateway/summary.ts";
-import type { FinalizedHeader } from "../../../src/lightclient/finalizedHeader.ts";
-import * as HistoryTree from "../../../src/lightclient/historyTree.ts";
-import { memoryHashLog } from "../../support/memoryHashLog.ts";
-import type { Evidence } from "../../../src/protocol/Evidence.ts";
-import * as Payload from "../../../src/protocol/Payload.ts";
-import { Height, ValidatorId, View, type NamespaceId } from "../../../src/protocol/scalars.ts";
-import * as Transaction from "../../../src/protocol/Transaction.ts";
 import type {
   FinalizationQuery,
   FinalizedBlock,
@@ -16,7 +5,18 @@ import type {
   NodeQueries,
   SubmitOutcome,
 } from "../../../src/api/nodeQueries.ts";
-import { EPOCH_LENGTH, type Chain, type ChainBlock } from "./chain.ts";
+import type { Hash } from "../../../src/crypto/hash.ts";
+import { hashBytes, hashFromBytes } from "../../../src/crypto/hash.ts";
+import { observed, participationOf } from "../../../src/gateway/participation.ts";
+import { summaryOf } from "../../../src/gateway/summary.ts";
+import type { FinalizedHeader } from "../../../src/lightclient/finalizedHeader.ts";
+import * as HistoryTree from "../../../src/lightclient/historyTree.ts";
+import type { Evidence } from "../../../src/protocol/Evidence.ts";
+import * as Payload from "../../../src/protocol/Payload.ts";
+import { Height, ValidatorId, View, type NamespaceId } from "../../../src/protocol/scalars.ts";
+import * as Transaction from "../../../src/protocol/Transaction.ts";
+import { EPOCH_LENGTH, type Chain, type ChainBlock } from "../../support/chain.ts";
+import { memoryHashLog } from "../../support/memoryHashLog.ts";
 
 /** A node without consensus. It serves a hand-built chain and finalizes submissions on demand. */
 export interface MemoryNode {

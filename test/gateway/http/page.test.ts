@@ -1,13 +1,13 @@
 import { afterEach, expect, it } from "vitest";
 
-import { createApi, type Api, type ApiDependencies } from "../../../src/gateway/http/server.ts";
-import type { PublicNetwork } from "../../../src/gateway/http/handlers.ts";
 import * as Views from "../../../src/api/views.ts";
+import type { PublicNetwork } from "../../../src/gateway/http/handlers.ts";
+import { createApi, type Api, type ApiDependencies } from "../../../src/gateway/http/server.ts";
 import { NamespaceId } from "../../../src/protocol/scalars.ts";
 import * as Transaction from "../../../src/protocol/Transaction.ts";
 import { systemClock } from "../../../src/runtime/clock.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
-import { Chain, config, makeCommittee } from "./chain.ts";
+import { Chain, config, makeCommittee } from "../../support/chain.ts";
 import { memoryNode } from "./memoryNode.ts";
 
 /** Tests what the gateway serves for the web page: the file, the contract addresses and block statistics. */

@@ -1,22 +1,22 @@
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
-import { encodeQuestion } from "../../../src/chain/question.ts";
-import { QUESTIONS_PATH } from "../../../src/gateway/http/questions.ts";
-import { createApi, type Api, type ApiDependencies } from "../../../src/gateway/http/server.ts";
-import { RANGE_BYTES_MAX } from "../../../src/gateway/http/handlers.ts";
 import type { NodeQueries } from "../../../src/api/nodeQueries.ts";
-import { OCTETS } from "../../../src/gateway/http/routes.ts";
+import { encodeQuestion } from "../../../src/chain/question.ts";
 import { toHex } from "../../../src/codec/hex.ts";
 import { keccakHash } from "../../../src/crypto/hash.ts";
+import { RANGE_BYTES_MAX } from "../../../src/gateway/http/handlers.ts";
+import { QUESTIONS_PATH } from "../../../src/gateway/http/questions.ts";
+import { OCTETS } from "../../../src/gateway/http/routes.ts";
+import { createApi, type Api, type ApiDependencies } from "../../../src/gateway/http/server.ts";
 import type * as Evidence from "../../../src/protocol/Evidence.ts";
 import * as Payload from "../../../src/protocol/Payload.ts";
 import { CommitteeId, Epoch, NamespaceId, ValidatorId, View } from "../../../src/protocol/scalars.ts";
-import * as Vote from "../../../src/protocol/Vote.ts";
 import * as Transaction from "../../../src/protocol/Transaction.ts";
+import * as Vote from "../../../src/protocol/Vote.ts";
 import { systemClock } from "../../../src/runtime/clock.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
+import { Chain, config, makeCommittee } from "../../support/chain.ts";
 import { gatewayOf, type GatewayOfNode } from "../scriptedNode.ts";
-import { Chain, config, makeCommittee } from "./chain.ts";
 import { memoryNode, type MemoryNode } from "./memoryNode.ts";
 
 let node: MemoryNode;

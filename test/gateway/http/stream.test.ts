@@ -4,13 +4,13 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import WebSocket from "ws";
 import * as z from "zod";
 
+import * as Views from "../../../src/api/views.ts";
 import { createApi, type Api, type ApiDependencies } from "../../../src/gateway/http/server.ts";
 import { CLOSE_INTERNAL, CLOSE_PRUNED, serveSubscriber, type Socket } from "../../../src/gateway/http/stream.ts";
-import * as Views from "../../../src/api/views.ts";
 import { Height } from "../../../src/protocol/scalars.ts";
 import { systemClock } from "../../../src/runtime/clock.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
-import { Chain, config, makeCommittee } from "./chain.ts";
+import { Chain, config, makeCommittee } from "../../support/chain.ts";
 import { memoryNode, type MemoryNode } from "./memoryNode.ts";
 
 let node: MemoryNode;

@@ -1,6 +1,9 @@
 import { afterEach, describe, expect, it } from "vitest";
 
+import type { NodeQueries } from "../../../src/api/nodeQueries.ts";
+import * as Views from "../../../src/api/views.ts";
 import { TREES_MAX } from "../../../src/gateway/http/chainReader.ts";
+import { OCTETS } from "../../../src/gateway/http/routes.ts";
 import { createApi } from "../../../src/gateway/http/server.ts";
 import {
   createWaiters,
@@ -8,16 +11,13 @@ import {
   WAITING_BYTES_MAX,
   WAITING_BYTES_PER_ADDRESS_MAX,
 } from "../../../src/gateway/http/waiters.ts";
-import { OCTETS } from "../../../src/gateway/http/routes.ts";
 import * as Confirmation from "../../../src/lightclient/confirmation.ts";
-import type { NodeQueries } from "../../../src/api/nodeQueries.ts";
-import * as Views from "../../../src/api/views.ts";
 import { NamespaceId } from "../../../src/protocol/scalars.ts";
 import * as Transaction from "../../../src/protocol/Transaction.ts";
 import { systemClock, type Clock } from "../../../src/runtime/clock.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
+import { bls, Chain, config, domain, EPOCH_LENGTH, makeCommittee } from "../../support/chain.ts";
 import { manualClock } from "../../support/manualClock.ts";
-import { bls, Chain, config, domain, EPOCH_LENGTH, makeCommittee } from "./chain.ts";
 import { memoryNode, type MemoryNode } from "./memoryNode.ts";
 
 const NAMESPACE = NamespaceId(7n);

@@ -1,18 +1,18 @@
-import { createNativeBls } from "../../../src/crypto/blsNative.ts";
-import { hashBytes, hashFromBytes, keccakHash, type Hash } from "../../../src/crypto/hash.ts";
-import type { FinalizedHeader } from "../../../src/lightclient/finalizedHeader.ts";
-import * as Certificate from "../../../src/protocol/Certificate.ts";
-import * as ClusterConfig from "../../../src/protocol/ClusterConfig.ts";
-import type * as Committee from "../../../src/protocol/Committee.ts";
-import type { Domain } from "../../../src/protocol/Domain.ts";
-import * as Genesis from "../../../src/protocol/Genesis.ts";
-import * as Header from "../../../src/protocol/Header.ts";
-import * as History from "../../../src/protocol/History.ts";
-import * as NamespaceTable from "../../../src/protocol/NamespaceTable.ts";
-import * as Payload from "../../../src/protocol/Payload.ts";
-import { CommitteeId, Epoch, Height, NO_COMMITTEE, ValidatorId, View } from "../../../src/protocol/scalars.ts";
-import * as Vote from "../../../src/protocol/Vote.ts";
-import { certificateOf } from "../../support/certificateOf.ts";
+import { createNativeBls } from "../../src/crypto/blsNative.ts";
+import { hashBytes, hashFromBytes, keccakHash, type Hash } from "../../src/crypto/hash.ts";
+import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
+import * as Certificate from "../../src/protocol/Certificate.ts";
+import * as ClusterConfig from "../../src/protocol/ClusterConfig.ts";
+import type * as Committee from "../../src/protocol/Committee.ts";
+import type { Domain } from "../../src/protocol/Domain.ts";
+import * as Genesis from "../../src/protocol/Genesis.ts";
+import * as Header from "../../src/protocol/Header.ts";
+import * as History from "../../src/protocol/History.ts";
+import * as NamespaceTable from "../../src/protocol/NamespaceTable.ts";
+import * as Payload from "../../src/protocol/Payload.ts";
+import { CommitteeId, Epoch, Height, NO_COMMITTEE, ValidatorId, View } from "../../src/protocol/scalars.ts";
+import * as Vote from "../../src/protocol/Vote.ts";
+import { certificateOf } from "./certificateOf.ts";
 
 /**
  * A hand-built chain with real headers, payloads, histories and BLS-signed certificates. It does not run consensus,
