@@ -5,7 +5,6 @@ import type { Logger } from "../../src/runtime/logger.ts";
 import { BackendError, BackendUnavailableError, type BackendKind, type QueueBackend } from "./backend.ts";
 import { repairingJobs } from "./damagedJobs.ts";
 import { lockFolder } from "./folderLock.ts";
-import { pgliteBackend } from "./pglite.ts";
 import { findServer, startPrivateRedis } from "./privateRedis.ts";
 import { redisBackend } from "./redis.ts";
 
@@ -37,6 +36,8 @@ export async function openBackend(choice: BackendChoice, logger: Logger): Promis
   const folder = databaseFolder(choice.dataDir);
   const message = "queue: no Redis found, using PGlite, for one relayer only (set REDIS_URL or install redis-server)";
   logger.info(message, { folder });
+  // PGlite is large, so it is loaded only when needed.
+  const { pgliteBackend } = await import("./pglite.ts");
   return whileLocked(folder, () => pgliteBackend(folder, logger));
 }
 
