@@ -1,22 +1,22 @@
 import type * as z from "zod";
 
-import { toHash, type Hash } from "../../src/crypto/hash.ts";
 import * as Views from "../../src/api/views.ts";
 import * as Wire from "../../src/api/wire.ts";
+import { toHash, type Hash } from "../../src/crypto/hash.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import * as HandoverIndex from "../../src/protocol/HandoverIndex.ts";
 import { CommitteeId, Height, NamespaceId } from "../../src/protocol/scalars.ts";
+import * as Transaction from "../../src/protocol/Transaction.ts";
 import { sleep } from "../../src/runtime/clock.ts";
-import * as Endpoints from "../../src/sdk/endpoints.ts";
+import { followBlocks } from "../../src/sdk/blocks/follow.ts";
 import { NotCheckpointedError, ProblemError } from "../../src/sdk/errors.ts";
-import { followBlocks } from "../../src/sdk/follow.ts";
-import { lightClientCheckpoints } from "../../src/sdk/l1Checkpoints.ts";
-import * as L1Proof from "../../src/sdk/l1Proof.ts";
+import { lightClientCheckpoints } from "../../src/sdk/l1/l1Checkpoints.ts";
+import * as L1Proof from "../../src/sdk/l1/l1Proof.ts";
+import * as Endpoints from "../../src/sdk/transport/endpoints.ts";
 import { leaseReader } from "./leases.ts";
 import { proveBlock, proveTransaction, seatsOf, type Proof, type Seat, type TransactionProof } from "./proof.ts";
 import { RECENT_BLOCKS } from "./recent.ts";
 import type { Session } from "./session.ts";
-import * as Transaction from "../../src/protocol/Transaction.ts";
 
 export type Status = z.output<typeof Views.status>;
 export type Summary = z.output<typeof Views.summary>;

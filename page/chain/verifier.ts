@@ -4,14 +4,14 @@ import type * as FinalizedHeader from "../../src/lightclient/finalizedHeader.ts"
 import type { Committee } from "../../src/protocol/Committee.ts";
 import type { CommitteeId } from "../../src/protocol/scalars.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
+import { createBlockWaiters } from "../../src/sdk/blocks/blockWaiter.ts";
+import type { Follower } from "../../src/sdk/blocks/follow.ts";
 import { defaultClientLimits } from "../../src/sdk/client.ts";
-import { cachedCommittees } from "../../src/sdk/committees.ts";
-import * as Endpoints from "../../src/sdk/endpoints.ts";
-import type { Follower } from "../../src/sdk/follow.ts";
-import { l1Committees } from "../../src/sdk/l1Committees.ts";
-import { createBlockWaiters } from "../../src/sdk/blockWaiter.ts";
-import { createTransport } from "../../src/sdk/transport.ts";
-import { committeeRequests, createTrust } from "../../src/sdk/trust.ts";
+import { l1Committees } from "../../src/sdk/l1/l1Committees.ts";
+import * as Endpoints from "../../src/sdk/transport/endpoints.ts";
+import { createTransport } from "../../src/sdk/transport/transport.ts";
+import { cachedCommittees } from "../../src/sdk/trust/committees.ts";
+import { committeeRequests, createTrust } from "../../src/sdk/trust/trust.ts";
 import type { Session } from "./session.ts";
 
 /** Verifies the node's responses. It uses the SDK's components instead of its client, so that the page can show each step. */

@@ -10,9 +10,9 @@ import { Epoch } from "../../src/protocol/scalars.ts";
 import { sleep, systemClock, type Clock } from "../../src/runtime/clock.ts";
 import { messageOf } from "../../src/runtime/errors.ts";
 import type { Logger } from "../../src/runtime/logger.ts";
-import * as Questions from "../../src/sdk/endpoints.ts";
 import { EndpointsError, isBusy, ProblemError } from "../../src/sdk/errors.ts";
-import { createTransport, type Transport } from "../../src/sdk/transport.ts";
+import * as Questions from "../../src/sdk/transport/endpoints.ts";
+import { createTransport, type Transport } from "../../src/sdk/transport/transport.ts";
 import type { Nodes } from "./nodes.ts";
 
 export interface NodesOptions {

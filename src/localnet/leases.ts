@@ -6,7 +6,7 @@ import type { AddressBook } from "../l1/deployment/addressBook.ts";
 import type { RpcProvider } from "../l1/rpc/rpcProvider.ts";
 import type { NamespaceId } from "../protocol/scalars.ts";
 import { systemRandom } from "../runtime/random.ts";
-import { submitterOf } from "../sdk/lease.ts";
+import { submitterOf } from "../sdk/transactions/lease.ts";
 
 export const SECONDS_PER_DAY = 86_400;
 const BYTES_PER_SECOND = 100_000n;

@@ -4,8 +4,8 @@ import { keccakHash, type Hash } from "../crypto/hash.ts";
 import { Height, type NamespaceId } from "../protocol/scalars.ts";
 import { sleep, systemClock } from "../runtime/clock.ts";
 import type { Client } from "../sdk/client.ts";
-import { signEthereum } from "../sdk/ethereum.ts";
 import { SdkError } from "../sdk/errors.ts";
+import { signEthereum } from "../sdk/transactions/ethereum.ts";
 
 /** Tracks a rollup user's transaction from signing to inclusion. */
 export interface UserTransaction {

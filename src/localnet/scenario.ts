@@ -1,19 +1,19 @@
-import type { StartOptions } from "./options.ts";
-import { StartError } from "./options.ts";
+import { lightClientAt } from "../l1/contracts.ts";
 import type * as Header from "../protocol/Header.ts";
 import { Height, NamespaceId, type CommitteeId } from "../protocol/scalars.ts";
 import { sleep, systemClock } from "../runtime/clock.ts";
 import { systemRandom } from "../runtime/random.ts";
-import { lightClientCheckpoints } from "../sdk/l1Checkpoints.ts";
-import { lightClientAt } from "../l1/contracts.ts";
+import { lightClientCheckpoints } from "../sdk/l1/l1Checkpoints.ts";
 import { percentile, watchChain, type ChainWatch } from "./chainWatch.ts";
 import { watchCheckpoints, type CheckpointWatch } from "./checkpointWatch.ts";
 import { createProver, type L1Prover } from "./l1Proofs.ts";
 import type { LocalNetwork } from "./network.ts";
+import type { StartOptions } from "./options.ts";
+import { StartError } from "./options.ts";
 import type { Processes } from "./processes.ts";
 import type { Progress } from "./progress.ts";
-import { createRollup, type Rollup } from "./rollup.ts";
 import { untilRelayerReady } from "./relayerProcess.ts";
+import { createRollup, type Rollup } from "./rollup.ts";
 
 /** The running network with its demo rollups and watchers. */
 export interface Scene {

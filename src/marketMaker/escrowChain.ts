@@ -8,8 +8,8 @@ import { callFor, type RpcClient } from "../http/rpcClient.ts";
 import { expectPresent } from "../runtime/assert.ts";
 import type { Clock } from "../runtime/clock.ts";
 import type { Logger } from "../runtime/logger.ts";
-import { lightClientCheckpoints } from "../sdk/l1Checkpoints.ts";
-import type { CheckpointSource } from "../sdk/l1Proof.ts";
+import type { CheckpointSource } from "../sdk/l1/checkpointSource.ts";
+import { lightClientCheckpoints } from "../sdk/l1/l1Checkpoints.ts";
 import {
   addressOf,
   CLIENT_AGE_MAX,
@@ -19,7 +19,7 @@ import {
   TOKEN_ABI,
   type LegState,
   type Swap,
-} from "../sdk/swapContract.ts";
+} from "../sdk/swaps/contract.ts";
 import { integer, Sender, type Account, type Call } from "./sender.ts";
 
 export interface EscrowChainPorts {

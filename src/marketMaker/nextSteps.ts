@@ -1,6 +1,6 @@
-import { lastHandoverBefore } from "../sdk/swap.ts";
-import type { LegState, SwapEnd } from "../sdk/swapContract.ts";
 import type { Height } from "../protocol/scalars.ts";
+import type { LegState, SwapEnd } from "../sdk/swaps/contract.ts";
+import { lastHandoverBefore } from "../sdk/swaps/outcome.ts";
 
 /** The observed state of a swap. The taker pays leg 0, and the market maker pays leg 1. */
 export interface Sight {

@@ -2,8 +2,8 @@ import * as z from "zod";
 
 import { equalBytes, fromHex, isHex, toHex } from "../codec/hex.ts";
 import { hashBytes, keccakHash, type Hash } from "../crypto/hash.ts";
-import { swapId, type Swap } from "../sdk/swapContract.ts";
-import { parseSwap, swapToJson } from "../sdk/swapQuote.ts";
+import { swapId, type Swap } from "../sdk/swaps/contract.ts";
+import { parseSwap, swapToJson } from "../sdk/swaps/quote.ts";
 import { put, type Range, type Store } from "../storage/store.ts";
 
 /** The part of a swap's state that cannot be recovered from the chains. */

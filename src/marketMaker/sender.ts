@@ -5,7 +5,7 @@ import type { Hex } from "../codec/hex.ts";
 import { callFor, isRpcError, RpcRefusedError, type Rpc } from "../http/rpcClient.ts";
 import { faultOf, type RpcFault } from "../l1/rpc/rpcErrors.ts";
 import type { Logger } from "../runtime/logger.ts";
-import { withGasMargin } from "../sdk/swapContract.ts";
+import { withGasMargin } from "../sdk/swaps/contract.ts";
 
 /** A JSON-RPC quantity. */
 export const integer = z

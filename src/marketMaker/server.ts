@@ -6,8 +6,8 @@ import { PROBLEM_MEDIA_TYPE, retryAfterSeconds } from "../gateway/http/problem.t
 import { limitConnections } from "../http/connections.ts";
 import { allowCrossOrigin } from "../http/crossOrigin.ts";
 import type { Logger } from "../runtime/logger.ts";
-import type { Swap } from "../sdk/swapContract.ts";
-import { parseQuoteRequest, swapToJson, type SignedQuoteRequest } from "../sdk/swapQuote.ts";
+import type { Swap } from "../sdk/swaps/contract.ts";
+import { parseQuoteRequest, swapToJson, type SignedQuoteRequest } from "../sdk/swaps/quote.ts";
 import { PRICE_DECIMALS, type PairConfig } from "./config.ts";
 import { RefusalError, type RefusalCode } from "./limits.ts";
 

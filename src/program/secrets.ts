@@ -2,7 +2,7 @@ import { fromHex, isHex } from "../codec/hex.ts";
 import { ConfigError } from "../config/configTable.ts";
 import type { NamespaceId } from "../protocol/scalars.ts";
 import type { Logger } from "../runtime/logger.ts";
-import { leaseWithKey, type ClientLease } from "../sdk/lease.ts";
+import { leaseWithKey, type ClientLease } from "../sdk/transactions/lease.ts";
 import { readSecretFile, SecretFileError } from "./secretFile.ts";
 
 const SECRET_BYTES = 32;

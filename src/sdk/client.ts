@@ -1,23 +1,23 @@
+import type { Extent, FinalizationQuery } from "../api/nodeQueries.ts";
 import type { Hex } from "../codec/hex.ts";
 import type { Bls } from "../crypto/bls.ts";
 import type { Hash } from "../crypto/hash.ts";
 import type { Confirmation } from "../lightclient/confirmation.ts";
 import type { FinalizedHeader } from "../lightclient/finalizedHeader.ts";
+import type * as L1Proofs from "../lightclient/l1Proofs.ts";
+import type { NamespaceProof } from "../lightclient/proofs.ts";
 import type * as Committee from "../protocol/Committee.ts";
 import type * as Header from "../protocol/Header.ts";
-import type { Extent, FinalizationQuery } from "../api/nodeQueries.ts";
-import type { NamespaceProof } from "../lightclient/proofs.ts";
 import type { CommitteeId, Epoch, Height, NamespaceId } from "../protocol/scalars.ts";
 import type { Clock } from "../runtime/clock.ts";
-import type { CommitteeSource } from "./committees.ts";
+import type { OpenStream } from "./blocks/blockWaiter.ts";
 import type { CallOptions } from "./deadline.ts";
-import type { EvidencePage, HandoverPage, HandoverQuery, Status, TransactionPlace } from "./endpoints.ts";
-import type { EthereumTransaction, TransactionSigner } from "./ethereum.ts";
-import type { CheckpointSource, TransactionProofOnL1, NamespaceProofOnL1 } from "./l1Proof.ts";
-
-import type { ClientLease } from "./lease.ts";
-import type { OpenStream } from "./blockWaiter.ts";
-import type { Fetch } from "./transport.ts";
+import type { CheckpointSource } from "./l1/checkpointSource.ts";
+import type { EthereumTransaction, TransactionSigner } from "./transactions/ethereum.ts";
+import type { ClientLease } from "./transactions/lease.ts";
+import type { EvidencePage, HandoverPage, HandoverQuery, Status, TransactionPlace } from "./transport/endpoints.ts";
+import type { Fetch } from "./transport/transport.ts";
+import type { CommitteeSource } from "./trust/committees.ts";
 
 /** The network that a rollup trusts. These are constants of its deployment, and never come from an endpoint. */
 export interface Network {
@@ -79,6 +79,23 @@ export interface NamespaceTransaction {
   /** The bytes that were submitted. */
   readonly data: Uint8Array;
 }
+
+/** Arguments of `ConfirmationVerifier.verifyTransaction`, in order. */
+export interface TransactionProofOnL1 {
+  readonly block: L1Proofs.BlockProof;
+  readonly namespace: L1Proofs.NamespaceProof;
+  readonly transaction: L1Proofs.TransactionProof;
+}
+
+/** Arguments of `ConfirmationVerifier.verifyAllTransactions`, or of `verifyAbsence`. */
+export type NamespaceProofOnL1 =
+  | {
+      readonly kind: "present";
+      readonly block: L1Proofs.BlockProof;
+      readonly namespace: L1Proofs.NamespaceProof;
+      readonly transactions: readonly Hex[];
+    }
+  | { readonly kind: "absent"; readonly block: L1Proofs.BlockProof; readonly absence: L1Proofs.AbsenceProof };
 
 /**
  * Submits transactions, and reads what the committee has confirmed. Endpoints are not trusted: the results of `submit`,

@@ -8,18 +8,25 @@ export type {
   FollowNamespaceOptions,
   FollowOptions,
   NamespaceContent,
+  NamespaceProofOnL1,
   NamespaceTransaction,
   Network,
   Queued,
   Submission,
+  TransactionProofOnL1,
   VerifiedBlock,
 } from "./client.ts";
-export { leaseWithKey, submitterOf, type ClientLease } from "./lease.ts";
+export { leaseWithKey, submitterOf, type ClientLease } from "./transactions/lease.ts";
 export type { CallOptions } from "./deadline.ts";
-export { pinnedCommittees, type CommitteeSource, type EpochCommittee, type TrustedCommittee } from "./committees.ts";
-export { l1Committees } from "./l1Committees.ts";
-export { lightClientCheckpoints } from "./l1Checkpoints.ts";
-export { l1Provider, type Eip1193Provider, type L1ProviderOptions, type L1Reader } from "./l1Provider.ts";
+export {
+  pinnedCommittees,
+  type CommitteeSource,
+  type EpochCommittee,
+  type TrustedCommittee,
+} from "./trust/committees.ts";
+export { l1Committees } from "./l1/l1Committees.ts";
+export { lightClientCheckpoints } from "./l1/l1Checkpoints.ts";
+export { l1Provider, type Eip1193Provider, type L1ProviderOptions, type L1Reader } from "./l1/l1Provider.ts";
 export { clientFromNetwork, type NetworkClientOptions, type NetworkDescription } from "./network.ts";
 export {
   remoteArguments,
@@ -27,7 +34,7 @@ export {
   type AdvanceArguments,
   type RemoteArguments,
   type RemoteArgumentsOptions,
-} from "./remoteArguments.ts";
+} from "./l1/remoteArguments.ts";
 export {
   readKeyFiles,
   type InstallArguments,
@@ -41,11 +48,15 @@ export {
   type CheckpointOnL1,
   type CheckpointSource,
   type LatestCheckpoint,
-  type NamespaceProofOnL1,
-  type TransactionProofOnL1,
-} from "./l1Proof.ts";
-export type { EvidencePage, HandoverPage, HandoverQuery, Status, TransactionPlace } from "./endpoints.ts";
-export { publishSecret, swapOutcome, type ClosedProofOnChain, type SwapOptions, type SwapOutcome } from "./swap.ts";
+} from "./l1/checkpointSource.ts";
+export type { EvidencePage, HandoverPage, HandoverQuery, Status, TransactionPlace } from "./transport/endpoints.ts";
+export {
+  publishSecret,
+  swapOutcome,
+  type ClosedProofOnChain,
+  type SwapOptions,
+  type SwapOutcome,
+} from "./swaps/outcome.ts";
 export {
   SwapError,
   swapId,
@@ -55,8 +66,8 @@ export {
   type SwapEnd,
   type SwapFault,
   type SwapLeg,
-} from "./swapContract.ts";
-export { parseSwap, swapToJson } from "./swapQuote.ts";
+} from "./swaps/contract.ts";
+export { parseSwap, swapToJson } from "./swaps/quote.ts";
 export {
   endSwap,
   legState,
@@ -65,9 +76,9 @@ export {
   type SwapRequest,
   type SwapSide,
   type TakerOptions,
-} from "./swapTaker.ts";
-export { accountProvider, type AccountProviderOptions } from "./accountProvider.ts";
-export type { EthereumTransaction, TransactionSigner } from "./ethereum.ts";
+} from "./swaps/taker.ts";
+export { accountProvider, type AccountProviderOptions } from "./l1/accountProvider.ts";
+export type { EthereumTransaction, TransactionSigner } from "./transactions/ethereum.ts";
 export {
   BusyError,
   EndpointsError,

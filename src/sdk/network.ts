@@ -2,8 +2,8 @@ import { fromHex, toHex } from "../codec/hex.ts";
 import { toHash } from "../crypto/hash.ts";
 import type { Client, ClientOptions } from "./client.ts";
 import { createClient } from "./createClient.ts";
-import { l1Committees } from "./l1Committees.ts";
-import { ethersProvider, l1Provider, type L1Reader } from "./l1Provider.ts";
+import { l1Committees } from "./l1/l1Committees.ts";
+import { ethersProvider, l1Provider, type L1Reader } from "./l1/l1Provider.ts";
 
 /** The contents of `network.json`. This file decides which contracts are trusted, so get it from the network's operators. */
 export interface NetworkDescription {

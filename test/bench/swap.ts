@@ -13,7 +13,7 @@ import { whole } from "../../src/program/options.ts";
 import { NamespaceId } from "../../src/protocol/scalars.ts";
 import { sleep, systemClock } from "../../src/runtime/clock.ts";
 import { SdkError } from "../../src/sdk/errors.ts";
-import { lockSwap } from "../../src/sdk/swapTaker.ts";
+import { lockSwap } from "../../src/sdk/swaps/taker.ts";
 import { commandLine } from "../support/commandLine.ts";
 import { faultsOf, readGas, readSettledSwaps } from "../support/swapLedger.ts";
 import { withProcesses } from "./onNetwork.ts";

@@ -5,7 +5,6 @@ import { toHash, type Hash } from "../../src/crypto/hash.ts";
 import { keccakHash } from "../../src/crypto/hash.ts";
 import { RpcRefusedError } from "../../src/http/rpcClient.ts";
 import { Height } from "../../src/protocol/scalars.ts";
-import { lastHandoverBefore } from "../../src/sdk/swap.ts";
 import {
   addressOf,
   LEG_STATES,
@@ -15,7 +14,8 @@ import {
   TOKEN_ABI,
   type LegState,
   type Swap,
-} from "../../src/sdk/swapContract.ts";
+} from "../../src/sdk/swaps/contract.ts";
+import { lastHandoverBefore } from "../../src/sdk/swaps/outcome.ts";
 import type { ModelCrema } from "./modelCrema.ts";
 
 export const ESCROW = addressOf(`0x${"e5".repeat(20)}`);

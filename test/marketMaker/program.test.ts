@@ -10,7 +10,7 @@ import { readMarketMakerConfig } from "../../src/marketMaker/config.ts";
 import { runMarketMaker } from "../../src/marketMaker/run.ts";
 import { LOSS_FILE, openSwapStore } from "../../src/marketMaker/swapStore.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
-import { swapId } from "../../src/sdk/swapContract.ts";
+import { swapId } from "../../src/sdk/swaps/contract.ts";
 import { openDiskStore } from "../../src/storage/diskStore.ts";
 import {
   brokenService,

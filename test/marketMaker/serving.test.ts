@@ -12,8 +12,8 @@ import { LOSS_FILE } from "../../src/marketMaker/swapStore.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import type { Client } from "../../src/sdk/client.ts";
 import { clientFromNetworkFile } from "../../src/sdk/networkFile.ts";
-import { addressOf } from "../../src/sdk/swapContract.ts";
-import { parseSwap } from "../../src/sdk/swapQuote.ts";
+import { addressOf } from "../../src/sdk/swaps/contract.ts";
+import { parseSwap } from "../../src/sdk/swaps/quote.ts";
 import {
   fileWith,
   KEY,

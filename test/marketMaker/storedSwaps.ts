@@ -1,7 +1,7 @@
 import { keccakHash } from "../../src/crypto/hash.ts";
 import { SwapRecords, type SwapRecord } from "../../src/marketMaker/records.ts";
 import { Height } from "../../src/protocol/scalars.ts";
-import { swapId, type Swap } from "../../src/sdk/swapContract.ts";
+import { swapId, type Swap } from "../../src/sdk/swaps/contract.ts";
 import type { Store } from "../../src/storage/store.ts";
 import { MAKER } from "./market.ts";
 import { ESCROW, TOKEN } from "./modelChain.ts";

@@ -5,7 +5,7 @@ import { EXPIRY_MS_MAX, LeaseBook, type LeasedTransaction } from "../../src/memp
 import type { Lease } from "../../src/protocol/Lease.ts";
 import { NamespaceId } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
-import { createLeaseUser, leaseWithKey, submitterOf } from "../../src/sdk/lease.ts";
+import { createLeaseUser, leaseWithKey, submitterOf } from "../../src/sdk/transactions/lease.ts";
 import { manualClock } from "../support/manualClock.ts";
 
 const NOW = 1_700_000_000_000n;

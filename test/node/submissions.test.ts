@@ -15,7 +15,7 @@ import {
 import * as HandoverIndex from "../../src/protocol/HandoverIndex.ts";
 import { NamespaceId } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
-import { createLeaseUser, leaseWithKey, submitterOf } from "../../src/sdk/lease.ts";
+import { createLeaseUser, leaseWithKey, submitterOf } from "../../src/sdk/transactions/lease.ts";
 import { config, domain, peerOf } from "../engine/support/fourMembers.ts";
 import { manualClock } from "../support/manualClock.ts";
 

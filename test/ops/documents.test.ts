@@ -134,7 +134,7 @@ describe("the documents match the code", () => {
     const quoted = (language: string): string => guide.split(`\`\`\`${language}\n`)[1]?.split("```")[0] ?? "";
     expect(quoted("solidity")).toBe(read("contracts/examples/OtherChain.sol").replaceAll('"../', '"crema/contracts/'));
     const tested = new Set(
-      read("test/sdk/swap.test.ts")
+      read("test/sdk/swaps/swap.test.ts")
         .split("\n")
         .map((line) => line.trim()),
     );

@@ -2,9 +2,9 @@ import { expect, it } from "vitest";
 
 import { CommitteeId, Epoch } from "../../src/protocol/scalars.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
-import { CACHED_COMMITTEES_MAX, cachedCommittees, type CommitteeSource } from "../../src/sdk/committees.ts";
 import { createClient, ENDPOINTS_MAX } from "../../src/sdk/createClient.ts";
-import { createTrust, REMEMBERED_HEADERS_MAX } from "../../src/sdk/trust.ts";
+import { CACHED_COMMITTEES_MAX, cachedCommittees, type CommitteeSource } from "../../src/sdk/trust/committees.ts";
+import { createTrust, REMEMBERED_HEADERS_MAX } from "../../src/sdk/trust/trust.ts";
 import { bls, Chain, domain, EPOCH_LENGTH, finalize, GENESIS_MS, makeCommittee } from "../support/chain.ts";
 import { network } from "./cluster.ts";
 

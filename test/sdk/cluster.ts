@@ -3,7 +3,7 @@ import * as Header from "../../src/protocol/Header.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
 import { createClient, pinnedCommittees, type Client, type ClientOptions, type Network } from "../../src/sdk/index.ts";
-import type { Fetch } from "../../src/sdk/transport.ts";
+import type { Fetch } from "../../src/sdk/transport/transport.ts";
 import { memoryNode, type MemoryNode } from "../gateway/http/memoryNode.ts";
 import { bls, Chain, config, domain, EPOCH_LENGTH, GENESIS_MS, genesis, makeCommittee } from "../support/chain.ts";
 

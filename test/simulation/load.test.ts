@@ -2,7 +2,7 @@ import { beforeAll, describe, expect, it } from "vitest";
 
 import { Height, NamespaceId, U64_MAX } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
-import { createLeaseUser, leaseWithKey, submitterOf } from "../../src/sdk/lease.ts";
+import { createLeaseUser, leaseWithKey, submitterOf } from "../../src/sdk/transactions/lease.ts";
 import { flooder } from "./byzantine/flooder.ts";
 import { ProcessClock } from "./virtualTime.ts";
 import { quickConfig, World, type ValidatorPlan } from "./world.ts";

@@ -9,7 +9,7 @@ import * as Settings from "../../opstack/chain/settings.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
 import { systemRandom } from "../../runtime/random.ts";
 import type { Client } from "../../sdk/client.ts";
-import { submitterOf } from "../../sdk/lease.ts";
+import { submitterOf } from "../../sdk/transactions/lease.ts";
 import { writeSecret, type Layout } from "../layout.ts";
 import type { LocalLease } from "../leases.ts";
 import type { Processes } from "../processes.ts";

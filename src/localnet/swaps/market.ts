@@ -6,7 +6,7 @@ import { Wallet } from "ethers";
 import { remoteLightClientAt } from "../../l1/contracts.ts";
 import { expectPresent } from "../../runtime/assert.ts";
 import { sleep, systemClock } from "../../runtime/clock.ts";
-import { CLIENT_AGE_MAX } from "../../sdk/swapContract.ts";
+import { CLIENT_AGE_MAX } from "../../sdk/swaps/contract.ts";
 import { writeSecret, type Layout } from "../layout.ts";
 import { bringUp, openChain, type BringUp, type LocalNetwork } from "../network.ts";
 import { createService, type Service } from "../opStack/service.ts";

@@ -11,9 +11,9 @@ import { runUntilStopped } from "../../program/service.ts";
 import { sleep, systemClock } from "../../runtime/clock.ts";
 import { isAborted } from "../../runtime/timeLimit.ts";
 import { clientFromNetworkFile, readNetworkFile } from "../../sdk/networkFile.ts";
-import { swapId, type Swap } from "../../sdk/swapContract.ts";
-import { parseSwap, swapToJson } from "../../sdk/swapQuote.ts";
-import { lockSwap } from "../../sdk/swapTaker.ts";
+import { swapId, type Swap } from "../../sdk/swaps/contract.ts";
+import { parseSwap, swapToJson } from "../../sdk/swaps/quote.ts";
+import { lockSwap } from "../../sdk/swaps/taker.ts";
 import { writeFileDurably } from "../../storage/durableFile.ts";
 import { finish, quote, takerChain, tradedChain, type Taker } from "./trade.ts";
 

@@ -1,14 +1,14 @@
 import * as z from "zod";
 
 import { sleep, systemClock } from "../../runtime/clock.ts";
-import { accountProvider } from "../../sdk/accountProvider.ts";
 import type { Client } from "../../sdk/client.ts";
 import { SdkError } from "../../sdk/errors.ts";
-import type { Eip1193Provider } from "../../sdk/l1Provider.ts";
-import { lightClientCheckpoints } from "../../sdk/l1Checkpoints.ts";
-import { swapOutcome } from "../../sdk/swap.ts";
-import type { Swap, SwapChain } from "../../sdk/swapContract.ts";
-import { endSwap, legState, quoteSwap } from "../../sdk/swapTaker.ts";
+import { accountProvider } from "../../sdk/l1/accountProvider.ts";
+import { lightClientCheckpoints } from "../../sdk/l1/l1Checkpoints.ts";
+import type { Eip1193Provider } from "../../sdk/l1/l1Provider.ts";
+import type { Swap, SwapChain } from "../../sdk/swaps/contract.ts";
+import { swapOutcome } from "../../sdk/swaps/outcome.ts";
+import { endSwap, legState, quoteSwap } from "../../sdk/swaps/taker.ts";
 
 /** A taker's settings for one chain. */
 export const tradedChain = z.object({

@@ -6,8 +6,8 @@ import { Height } from "../../../src/protocol/scalars.ts";
 import { expectPresent } from "../../../src/runtime/assert.ts";
 import { sleep, systemClock } from "../../../src/runtime/clock.ts";
 import { systemRandom } from "../../../src/runtime/random.ts";
-import { addressOf, SWAPS_ABI, type Swap, type SwapLeg } from "../../../src/sdk/swapContract.ts";
-import { legState } from "../../../src/sdk/swapTaker.ts";
+import { addressOf, SWAPS_ABI, type Swap, type SwapLeg } from "../../../src/sdk/swaps/contract.ts";
+import { legState } from "../../../src/sdk/swaps/taker.ts";
 import { INCLUSION_MS, until } from "./outage.ts";
 
 /** The number of swaps that `holdSwaps` locks. */

@@ -8,7 +8,7 @@ import type { Attestation } from "../../../src/opstack/sidecar/attestation.ts";
 import type { OfferResult } from "../../../src/opstack/sidecar/offers.ts";
 import { expectPresent } from "../../../src/runtime/assert.ts";
 import { sleep } from "../../../src/runtime/clock.ts";
-import { submitterOf } from "../../../src/sdk/lease.ts";
+import { submitterOf } from "../../../src/sdk/transactions/lease.ts";
 import { signLoosely } from "./looseSignature.ts";
 import { payloadOf } from "./opNode.ts";
 import { randomOf, World, type NodeSet } from "./world.ts";

@@ -1,0 +1,248 @@
+import type { Anchor } from "../../api/views.ts";
+import type { Hash } from "../../crypto/hash.ts";
+import type { NamespaceBlock } from "../../lightclient/confirmation.ts";
+import * as Confirmation from "../../lightclient/confirmation.ts";
+import type { FinalizedHeader } from "../../lightclient/finalizedHeader.ts";
+import * as Proofs from "../../lightclient/proofs.ts";
+import * as Header from "../../protocol/Header.ts";
+import { Height, type NamespaceId } from "../../protocol/scalars.ts";
+import * as Transaction from "../../protocol/Transaction.ts";
+import type { Clock } from "../../runtime/clock.ts";
+import type {
+  ClientOptions,
+  FollowNamespaceOptions,
+  NamespaceContent,
+  NamespaceTransaction,
+  VerifiedBlock,
+} from "../client.ts";
+import { isTransient, VerificationError } from "../errors.ts";
+import * as Endpoints from "../transport/endpoints.ts";
+import type { Transport } from "../transport/transport.ts";
+import { requireProven, type Trust } from "../trust/trust.ts";
+import type { BlockWaiter } from "./blockWaiter.ts";
+
+export interface Follower {
+  readonly transport: Transport;
+  readonly trust: Trust;
+  readonly openWaiter: () => BlockWaiter;
+  readonly clock: Clock;
+  /** How long an iterator keeps retrying if no endpoint responds. */
+  readonly outageTimeoutMs: number;
+  readonly onPoll?: ClientOptions["onPoll"];
+}
+
+/** The next height to fetch, and the hash of its parent. */
+interface Cursor {
+  height: Height;
+  parent: Hash | undefined;
+}
+
+/**
+ * SDK-4: yields every block starting at `from`, with all of the namespace's transactions. The blocks must form a chain, the last
+ * block of each response must be proven final, and the namespace must be proven complete or absent in each block.
+ */
+export async function* followNamespace(
+  follower: Follower,
+  namespace: NamespaceId,
+  from: Height,
+  { signal, skipsEmpty = false }: Pick<FollowNamespaceOptions, "signal" | "skipsEmpty"> = {},
+): AsyncGenerator<NamespaceContent, void, undefined> {
+  for await (const content of pages(follower, from, signal, (cursor) =>
+    askNamespace(follower, namespace, cursor, signal),
+  )) {
+    if (!skipsEmpty || content.transactions.length > 0 || content.isNewest) yield content;
+  }
+}
+
+/** SDK-5: yields every header starting at `from`, with the same guarantees. */
+export async function* followBlocks(
+  follower: Follower,
+  from: Height,
+  signal?: AbortSignal,
+): AsyncGenerator<VerifiedBlock, void, undefined> {
+  yield* pages(follower, from, signal, (cursor) => askBlocks(follower, cursor, signal));
+}
+
+async function* pages<T extends VerifiedBlock>(
+  follower: Follower,
+  from: Height,
+  signal: AbortSignal | undefined,
+  ask: (cursor: Cursor) => Promise<readonly T[]>,
+): AsyncGenerator<T, void, undefined> {
+  const cursor: Cursor = { height: from, parent: undefined };
+  const waiter = follower.openWaiter();
+  const tolerateOutage = outageTolerance<T>(follower, signal);
+  try {
+    while (signal?.aborted !== true) {
+      const page = await tolerateOutage(ask(cursor));
+      for (const block of page) {
+        yield block;
+        cursor.height = Height(block.header.height + 1n);
+        cursor.parent = block.hash;
+      }
+      if (page.length === 0) await waiter.wait(cursor.height, signal);
+    }
+  } finally {
+    waiter.close();
+  }
+}
+
+/**
+ * Treats an outage as if there were no new blocks, for up to `outageTimeoutMs`. A response that fails verification ends
+ * the iteration immediately.
+ */
+function outageTolerance<T>(
+  { clock, outageTimeoutMs, onPoll }: Follower,
+  signal: AbortSignal | undefined,
+): (page: Promise<readonly T[]>) => Promise<readonly T[]> {
+  let since: number | undefined;
+  return async (page) => {
+    try {
+      const answered = await page;
+      since = undefined;
+      onPoll?.(undefined);
+      return answered;
+    } catch (error) {
+      if (signal?.aborted === true) return [];
+      since ??= clock.monotonicMs();
+      if (!isTransient(error) || clock.monotonicMs() - since >= outageTimeoutMs) throw error;
+      onPoll?.(error);
+      return [];
+    }
+  };
+}
+
+function askNamespace(
+  { transport, trust }: Follower,
+  namespace: NamespaceId,
+  cursor: Cursor,
+  signal: AbortSignal | undefined,
+): Promise<NamespaceContent[]> {
+  const ask = (anchor: Anchor): Promise<NamespaceContent[]> => {
+    const { request, schema } = Endpoints.namespaceBlocks(namespace, cursor.height, anchor);
+    return transport.ask(
+      request,
+      schema,
+      async ({ newest, blocks, finalized, history }, endpoint) => {
+        const last = blocks.at(-1);
+        if (last === undefined) return [];
+        requireLinked(blocks, cursor, endpoint);
+        for (const block of blocks) requireProven(Confirmation.verifyWhole(block, namespace), endpoint);
+        if (finalized === undefined) throw unproven(last.header, blocks.length, endpoint);
+        await trust.block({ header: last.header, finalized, ...(history !== undefined && { history }) }, endpoint);
+        return blocks.map((block) => ({
+          ...contentOf(namespace, block, finalized),
+          isNewest: block.header.height >= newest,
+        }));
+      },
+      signal,
+    );
+  };
+  return withFreshAnchor(ask);
+}
+
+function askBlocks(
+  follower: Follower,
+  cursor: Cursor,
+  signal: AbortSignal | undefined,
+): Promise<readonly VerifiedBlock[]> {
+  const { request, schema } = Endpoints.blocks(cursor.height);
+  return follower.transport.ask(
+    request,
+    schema,
+    async ({ blocks }, endpoint) => {
+      const last = blocks.at(-1);
+      if (last === undefined) return [];
+      requireLinked(blocks, cursor, endpoint);
+      const finalized = await proveHeader(follower, last.header, signal);
+      return blocks.map(({ header }) => ({ hash: Header.hash(header), header, finalized }));
+    },
+    signal,
+  );
+}
+
+/** Proves that a header is final, with any finalization at or above it. */
+export function proveHeader(
+  { transport, trust }: Pick<Follower, "transport" | "trust">,
+  header: Header.Header,
+  signal?: AbortSignal,
+): Promise<FinalizedHeader> {
+  const ask = (anchor: Anchor): Promise<FinalizedHeader> => {
+    const kind = anchor === "nearest" ? "at-or-above" : "latest";
+    const { request, schema } = Endpoints.finalization({ kind, height: header.height });
+    return transport.ask(
+      request,
+      schema,
+      async (finalized, endpoint) => {
+        const isSame = finalized.header.height === header.height;
+        const history = isSame ? undefined : await historyPath(transport, header, finalized.header, signal);
+        await trust.block({ header, finalized, ...(history !== undefined && { history }) }, endpoint);
+        return finalized;
+      },
+      signal,
+    );
+  };
+  return withFreshAnchor(ask);
+}
+
+/** Proves that a block is in the history of a later one. */
+export function historyPath(
+  transport: Transport,
+  header: Header.Header,
+  head: Header.Header,
+  signal: AbortSignal | undefined,
+): Promise<Hash[]> {
+  const { request, schema } = Endpoints.historyProof(header.height, head.height);
+  const check = ({ path }: { readonly path: Proofs.Path }, endpoint: string): Hash[] => {
+    if (Proofs.verifyHistory(head, header, path)) return [...path];
+    throw new VerificationError(endpoint, { code: "not-in-history", height: header.height, head: head.height });
+  };
+  return transport.ask(request, schema, check, signal);
+}
+
+/** Fault codes that mean that a finalization is too old to be trusted. */
+export const TOO_OLD: ReadonlySet<string> = new Set(["committee-not-trusted", "epoch-too-old"]);
+
+/** Falls back to the latest finalization if the nearest one is too old to be trusted. */
+export async function withFreshAnchor<T>(ask: (anchor: Anchor) => Promise<T>): Promise<T> {
+  try {
+    return await ask("nearest");
+  } catch (error) {
+    if (!(error instanceof VerificationError) || !TOO_OLD.has(error.fault.code)) throw error;
+    return ask("latest");
+  }
+}
+
+function requireLinked(blocks: readonly { readonly header: Header.Header }[], cursor: Cursor, endpoint: string): void {
+  let { height: expected, parent } = cursor;
+  for (const { header } of blocks) {
+    if (header.height !== expected)
+      throw new VerificationError(endpoint, { code: "gap", expected, given: header.height });
+    if (parent !== undefined && header.parent !== parent) {
+      throw new VerificationError(endpoint, { code: "not-the-parent", height: header.height });
+    }
+    parent = Header.hash(header);
+    expected = Height(expected + 1n);
+  }
+}
+
+function unproven(header: Header.Header, blocks: number, endpoint: string): VerificationError {
+  return new VerificationError(endpoint, { code: "unproven", height: header.height, blocks });
+}
+
+function contentOf(
+  namespace: NamespaceId,
+  block: NamespaceBlock,
+  finalized: FinalizedHeader,
+): Omit<NamespaceContent, "isNewest"> {
+  const { header, envelopes } = block;
+  const transactions = envelopes.map(transactionOf);
+  return { hash: Header.hash(header), header, finalized, namespace, transactions, proof: block.proof };
+}
+
+function transactionOf(envelope: Uint8Array, index: number): NamespaceTransaction {
+  const opened = Transaction.open(envelope);
+  // Validators check that every envelope is well formed before they vote.
+  const data = opened.ok ? opened.data : new Uint8Array(0);
+  return { hash: Transaction.hash({ envelope }), index, envelope, data };
+}

@@ -1,0 +1,98 @@
+import type { Hash } from "../../crypto/hash.ts";
+import * as Confirmation from "../../lightclient/confirmation.ts";
+import type { NamespaceId } from "../../protocol/scalars.ts";
+import * as Transaction from "../../protocol/Transaction.ts";
+import { sleep, type Clock } from "../../runtime/clock.ts";
+import { withFreshAnchor } from "../blocks/follow.ts";
+import { isTransient, ProblemError, VerificationError } from "../errors.ts";
+import * as Endpoints from "../transport/endpoints.ts";
+import type { Transport } from "../transport/transport.ts";
+import { requireProven, type Trust } from "../trust/trust.ts";
+
+export interface Confirmer {
+  readonly transport: Transport;
+  readonly trust: Trust;
+  readonly clock: Clock;
+  /** Minimum polling interval for a pending transaction. */
+  readonly pollMs: number;
+}
+
+/** Problem codes that mean that the transaction is not final yet. */
+const NOT_FINAL: ReadonlySet<string> = new Set(["unknown-transaction", "transaction-pending"]);
+
+/** Undefined while the transaction is not final. */
+export function confirmation(
+  { transport, trust }: Pick<Confirmer, "transport" | "trust">,
+  namespace: NamespaceId,
+  transaction: Hash,
+  signal: AbortSignal,
+): Promise<Confirmation.Confirmation | undefined> {
+  const verified = withFreshAnchor((anchor) => {
+    const { request, schema } = Endpoints.confirmation(namespace, transaction, anchor);
+    return transport.ask(
+      request,
+      schema,
+      async (given, endpoint) => {
+        const hash = Transaction.hash(given);
+        if (hash !== transaction) {
+          throw new VerificationError(endpoint, { code: "wrong-transaction", given: hash, expected: transaction });
+        }
+        await requireConfirmed(trust, namespace, given, endpoint);
+        return given;
+      },
+      signal,
+    );
+  });
+  return unless(NOT_FINAL, verified);
+}
+
+/** Throws `VerificationError` unless it is proven that a final block contains the transaction. */
+export async function requireConfirmed(
+  trust: Trust,
+  namespace: NamespaceId,
+  given: Confirmation.Confirmation,
+  endpoint: string,
+): Promise<void> {
+  requireProven(Confirmation.verifyInclusion(given.header, namespace, given), endpoint);
+  await trust.block(given, endpoint);
+}
+
+/** Long-polls the endpoints until the transaction is final. */
+export async function waitForFinality(
+  confirmer: Confirmer,
+  namespace: NamespaceId,
+  transaction: Hash,
+  signal: AbortSignal,
+): Promise<Confirmation.Confirmation> {
+  const { transport, clock, pollMs } = confirmer;
+  const { request, schema } = Endpoints.finalPlace(namespace, transaction);
+  for (;;) {
+    const askedAtMs = clock.monotonicMs();
+    const place = await unlessUnavailable(transport.ask(request, schema, ({ kind }) => kind, signal));
+    if (place === "finalized") {
+      const found = await unlessUnavailable(confirmation(confirmer, namespace, transaction, signal));
+      if (found !== undefined) return found;
+    }
+    await sleep(clock, askedAtMs + pollMs - clock.monotonicMs(), signal);
+  }
+}
+
+/** Returns undefined if the endpoints reject the request with one of these codes. */
+export async function unless<T>(codes: ReadonlySet<string>, answer: Promise<T>): Promise<T | undefined> {
+  try {
+    return await answer;
+  } catch (error) {
+    if (error instanceof ProblemError && codes.has(error.code)) return undefined;
+    throw error;
+  }
+}
+
+/** Returns undefined if no endpoint is available at the moment. */
+export async function unlessUnavailable<T>(answer: Promise<T>): Promise<T | undefined> {
+  try {
+    return await answer;
+  } catch (error) {
+    if (isTransient(error)) return undefined;
+    throw error;
+  }
+}

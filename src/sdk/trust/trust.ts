@@ -1,0 +1,143 @@
+import { Writer } from "../../codec/writer.ts";
+import type { Bls } from "../../crypto/bls.ts";
+import { keccakHash, type Hash } from "../../crypto/hash.ts";
+import * as Confirmation from "../../lightclient/confirmation.ts";
+import * as FinalizedHeader from "../../lightclient/finalizedHeader.ts";
+import * as Certificate from "../../protocol/Certificate.ts";
+import type { Domain } from "../../protocol/Domain.ts";
+import * as Epochs from "../../protocol/Epochs.ts";
+import * as Header from "../../protocol/Header.ts";
+import { VerificationError, type VerificationFault } from "../errors.ts";
+import * as Endpoints from "../transport/endpoints.ts";
+import type { Transport } from "../transport/transport.ts";
+import type { AskCommittee, CommitteeSource } from "./committees.ts";
+import { createEpochCommittees, type AskHandovers, type EpochCommittees } from "./epochCommittees.ts";
+import { InFlight } from "./inFlight.ts";
+
+/** How far a header's time may be ahead of the local clock, in seconds. L1 allows this plus `maxClockDriftMs`. */
+export const HEADER_DRIFT_SECONDS = 120n;
+/** Maximum number of verified headers to cache. One header often proves several responses. */
+export const REMEMBERED_HEADERS_MAX = 256;
+
+const MS_PER_SECOND = 1000n;
+
+export interface TrustOptions {
+  readonly domain: Domain;
+  readonly epochLength: bigint;
+  readonly committees: CommitteeSource;
+  /** Reads committees and handovers from endpoints. */
+  readonly ask: { readonly committee: AskCommittee; readonly handovers: AskHandovers };
+  readonly bls: Pick<Bls, "verifyAggregate">;
+  /** Wall time in milliseconds. */
+  readonly nowMs: () => number;
+}
+
+/** Verifies what an endpoint claims to be final. Both methods throw `VerificationError` if it is not proven. */
+export interface Trust {
+  finalized(finalized: FinalizedHeader.FinalizedHeader, endpoint: string): Promise<void>;
+  block(confirmed: Confirmation.ConfirmedBlock, endpoint: string): Promise<void>;
+}
+
+/** Implements `TrustOptions.ask` on top of a transport. */
+export function committeeRequests(transport: Transport): TrustOptions["ask"] {
+  return {
+    committee: (id, isGenuine) => {
+      const { request, schema } = Endpoints.committee(id);
+      return transport.ask(request, schema, (committee, endpoint) => {
+        if (isGenuine(committee)) return committee;
+        throw new VerificationError(endpoint, { code: "false-committee", committee: id });
+      });
+    },
+    handovers: (after, check) => {
+      const { request, schema } = Endpoints.handovers({ after });
+      return transport.ask(request, schema, ({ handovers }, endpoint) => check(handovers, endpoint));
+    },
+  };
+}
+
+export function createTrust(options: TrustOptions): Trust {
+  const remembered = new Set<Hash>();
+  const inFlight = new InFlight<Hash, VerificationFault | undefined>();
+  const epochCommittees = createEpochCommittees(
+    options.committees,
+    options.ask.handovers,
+    async (handover, endpoint) => {
+      const fault = await findSignatureFault(options, handover);
+      if (fault !== undefined) throw new VerificationError(endpoint, fault);
+    },
+  );
+
+  function remember(fingerprint: Hash): void {
+    remembered.add(fingerprint);
+    const [oldest] = remembered;
+    if (remembered.size > REMEMBERED_HEADERS_MAX && oldest !== undefined) remembered.delete(oldest);
+  }
+
+  async function finalized(given: FinalizedHeader.FinalizedHeader, endpoint: string): Promise<void> {
+    const fingerprint = fingerprintOf(given);
+    if (remembered.has(fingerprint)) return;
+    const find = async (): Promise<VerificationFault | undefined> =>
+      (await findSignatureFault(options, given)) ?? findEpochFault(epochCommittees, given.header, options.epochLength);
+    const fault = await inFlight.share(fingerprint, find);
+    if (fault !== undefined) throw new VerificationError(endpoint, fault);
+    remember(fingerprint);
+  }
+
+  return {
+    finalized,
+    block: async (confirmed, endpoint) => {
+      const verdict = Confirmation.verifyInHistory(confirmed);
+      if (!verdict.ok) throw new VerificationError(endpoint, verdict.fault);
+      await finalized(confirmed.finalized, endpoint);
+    },
+  };
+}
+
+/** The fingerprint includes the certificate, because callers pass it on as verified. */
+function fingerprintOf({ header, certificate }: FinalizedHeader.FinalizedHeader): Hash {
+  const writer = new Writer();
+  Header.write(writer, header);
+  Certificate.write(writer, certificate);
+  return keccakHash(writer.finish());
+}
+
+/**
+ * SDK-3: a finalized header is valid if and only if its committee comes from the trusted source and is still trusted, a quorum
+ * signed it, its timestamp is not in the future, and the committee was active in its epoch.
+ */
+async function findSignatureFault(
+  options: TrustOptions,
+  given: FinalizedHeader.FinalizedHeader,
+): Promise<VerificationFault | undefined> {
+  const { header } = given;
+  const trusted = await options.committees.committee(header.committee, options.ask.committee);
+  if (trusted === undefined) return { code: "unknown-committee", committee: header.committee };
+  const now = BigInt(Math.floor(options.nowMs())) / MS_PER_SECOND;
+  if (now >= trusted.trustedUntil) {
+    return { code: "committee-not-trusted", committee: header.committee, trustedUntil: trusted.trustedUntil };
+  }
+  if (header.timestamp / MS_PER_SECOND > now + HEADER_DRIFT_SECONDS) {
+    return { code: "header-from-future", height: header.height, timestamp: header.timestamp, now };
+  }
+  const verdict = FinalizedHeader.verify(given, trusted.committee, options);
+  return verdict.ok ? undefined : verdict.fault;
+}
+
+async function findEpochFault(
+  epochCommittees: EpochCommittees,
+  { epoch, height, committee }: Header.Header,
+  epochLength: bigint,
+): Promise<VerificationFault | undefined> {
+  const active = await epochCommittees(epoch);
+  if (active === undefined) return { code: "epoch-too-old", epoch };
+  if (active.committee !== committee) {
+    return { code: "wrong-committee", given: committee, expected: active.committee };
+  }
+  const expected = Epochs.at(height, epochLength, active.epochShift);
+  return epoch === expected ? undefined : { code: "wrong-epoch", given: epoch, expected };
+}
+
+/** Throws `VerificationError` unless the light client has verified the response. */
+export function requireProven(verdict: Confirmation.ConfirmationVerdict, endpoint: string): void {
+  if (!verdict.ok) throw new VerificationError(endpoint, verdict.fault);
+}

@@ -1,0 +1,242 @@
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+
+import { toHash } from "../../../src/crypto/hash.ts";
+import { createApi, type Api } from "../../../src/gateway/http/server.ts";
+import type * as Committee from "../../../src/protocol/Committee.ts";
+import * as Header from "../../../src/protocol/Header.ts";
+import { expectPresent } from "../../../src/runtime/assert.ts";
+import { systemClock } from "../../../src/runtime/clock.ts";
+import { silentLogger } from "../../../src/runtime/logger.ts";
+import {
+  CommitteeId,
+  createClient,
+  Height,
+  l1Committees,
+  lightClientCheckpoints,
+  NamespaceId,
+  remoteArguments,
+  type CheckpointSource,
+  type Client,
+  type CommitteeSource,
+} from "../../../src/sdk/index.ts";
+import type { AskCommittee } from "../../../src/sdk/trust/committees.ts";
+import { deployRemote, note, viewL1 } from "../../contracts/support/remote.ts";
+import { memoryNode, type MemoryNode } from "../../gateway/http/memoryNode.ts";
+import { certificateOnL1, deployContracts, revertOf, type Contracts } from "../../lightclient/contracts.ts";
+import { bls, Chain, config, EPOCH_LENGTH } from "../../support/chain.ts";
+
+/** Tests that the real contracts accept the proofs that the SDK builds from a node's HTTP interface. */
+
+const NAMESPACE = NamespaceId(4242n);
+const OTHER = NamespaceId(5353n);
+
+let contracts: Contracts;
+let node: MemoryNode;
+let api: Api;
+let client: Client;
+let committees: CommitteeSource;
+let checkpoints: CheckpointSource;
+
+beforeAll(async () => {
+  contracts = await deployContracts([
+    [40, 30, 20, 10],
+    [65_535, 3, 40_000, 40_000, 1],
+  ]);
+  const { provider } = contracts.ethers;
+  const stakeTable = await contracts.world.stakeTable.getAddress();
+  const lightClient = await contracts.lightClient.getAddress();
+  node = memoryNode(new Chain(contracts.committees, contracts.domain));
+  api = await createApi({ queries: node.queries, config, clock: systemClock, logger: silentLogger });
+  committees = l1Committees({ provider, stakeTable, lightClient, blockTag: "latest" });
+  checkpoints = lightClientCheckpoints({ provider, lightClient, deployedAtBlock: 0, logRangeBlocks: 60 });
+  client = await createClient({
+    endpoints: [await api.listen({ host: "127.0.0.1", port: 0 })],
+    network: {
+      genesisHash: Header.hash(node.chain.at(0).header),
+      l1ChainId: contracts.domain.chainId,
+      stakeTable: contracts.domain.stakeTable,
+      epochLength: BigInt(EPOCH_LENGTH),
+    },
+    committees,
+    clock: { ...systemClock, wallMs: () => Date.now() + 86_400_000 },
+    bls,
+    limits: { pollMs: 20 },
+  });
+});
+afterAll(() => api.close());
+
+/** Returns a promise's rejection reason. Hardhat's chai plugins override vitest's `rejects`. */
+async function rejection(promise: Promise<unknown>): Promise<unknown> {
+  try {
+    await promise;
+  } catch (error) {
+    return error;
+  }
+  throw new Error("expected a rejection");
+}
+
+/** Posts the finalization of a height to L1, some seconds after the last block. */
+async function post(height: number, laterSeconds = 12n): Promise<void> {
+  const finalized = node.chain.finalizations.get(BigInt(height));
+  if (finalized === undefined) throw new Error(`height ${String(height)} has no finalization`);
+  await contracts.setNext((await contracts.now()) + laterSeconds);
+  const { header } = finalized;
+  expect(await revertOf(contracts.lightClient.advance(header, certificateOnL1(finalized)))).toBeUndefined();
+}
+
+describe("committees from L1", () => {
+  /** An endpoint that has these committees. */
+  const asking =
+    (claimed: readonly Committee.Committee[]): AskCommittee =>
+    (id, isGenuine) => {
+      const found = claimed.find((committee) => committee.id === id);
+      return found !== undefined && isGenuine(found) ? Promise.resolve(found) : Promise.reject(new Error("false"));
+    };
+  const shape = ({ key, weight, validator }: Committee.Member) => ({ key, weight, validator });
+
+  it("SDK-2: match the commitment on L1, and use the light client's trust period", async () => {
+    const honest = asking(contracts.committees.map(({ committee }) => committee));
+    for (const { committee } of contracts.committees) {
+      const read = await committees.committee(committee.id, honest);
+      expect(read?.trustedUntil).toBe(committee.createdAt + contracts.parameters.trustPeriod);
+      expect(read?.committee).toMatchObject({ id: committee.id, createdAt: committee.createdAt });
+      expect(read?.committee.members.map(shape)).toEqual(committee.members.map(shape));
+    }
+    expect(await committees.committee(CommitteeId(9n), honest)).toBeUndefined();
+  });
+
+  it("SDK-2: are rejected if a key, weight, member, order or time differs", async () => {
+    const { committee } = expectPresent(contracts.committees[0], "a committee");
+    const { members, createdAt } = committee;
+    const [first, ...others] = members;
+    if (first === undefined) throw new Error("expected a non-empty committee");
+    const lies: readonly Partial<Committee.Committee>[] = [
+      { members: [{ ...first, key: contracts.committees[1]?.committee.members[0]?.key ?? first.key }, ...others] },
+      { members: [{ ...first, weight: first.weight - 1n }, ...others] },
+      { members: others },
+      { members: [...others, first] },
+      { createdAt: createdAt + 1n },
+      { id: CommitteeId(2n) },
+    ];
+    for (const lie of lies) {
+      const refused = await rejection(committees.committee(committee.id, asking([{ ...committee, ...lie }])));
+      expect(refused).toMatchObject({ message: "false" });
+    }
+  });
+
+  it("SDK-10: the light client provides the active committee", async () => {
+    expect(await committees.activeCommittee()).toEqual({ epoch: 1n, committee: 1n, epochShift: 1n });
+  });
+});
+
+describe("proofs on L1", () => {
+  it("SDK-7: a transaction, a whole namespace and an absence pass ConfirmationVerifier, at every checkpoint", async () => {
+    const first = await client.enqueue(NAMESPACE, Uint8Array.of(1, 2, 3));
+    await client.enqueue(NAMESPACE, Uint8Array.of(4));
+    await client.enqueue(OTHER, Uint8Array.of(9));
+    await node.finalize();
+    const confirmation = await client.waitForFinality(NAMESPACE, first.hash);
+    expect(await rejection(client.proveTransaction(confirmation, checkpoints))).toMatchObject({
+      name: "NotCheckpointedError",
+    });
+
+    await post(1);
+    const atOnce = await client.proveTransaction(confirmation, checkpoints);
+    expect(atOnce.block.history).toEqual([]);
+    await contracts.verifier.verifyTransaction(atOnce.block, atOnce.namespace, atOnce.transaction);
+
+    for (let i = 0; i < 13; i++) await node.finalize();
+    await post(10, 700n);
+    await post(13, 5n);
+    for (const id of [NAMESPACE, OTHER, NamespaceId(1n), NamespaceId(5000n), NamespaceId(9999n)]) {
+      const { value: content } = await client.follow(id, { from: Height(1n) }).next();
+      if (content === undefined) throw new Error("expected block 1 to be final");
+      const whole = await client.proveNamespace(content, checkpoints);
+      if (whole.kind === "absent") await contracts.verifier.verifyAbsence(whole.block, whole.absence);
+      else await contracts.verifier.verifyAllTransactions(whole.block, whole.namespace, [...whole.transactions]);
+    }
+  });
+
+  it("uses the oldest ring entry at or above the block, and the latest checkpoint if the ring has none", async () => {
+    const stored = await checkpoints.checkpoints(Height(1n));
+    expect(stored.filter(({ position }) => position === 64n).map(({ height }) => height)).toEqual([13n]);
+    expect(
+      stored
+        .filter(({ position }) => position !== 64n)
+        .map(({ height }) => height)
+        .sort(),
+    ).toEqual([10n, 1n].sort());
+    const heightFor = async (height: number): Promise<bigint> => {
+      const { hash } = await client.enqueue(NAMESPACE, Uint8Array.of(7, height));
+      await node.finalize();
+      return (await client.proveTransaction(await client.waitForFinality(NAMESPACE, hash), checkpoints)).block
+        .checkpoint.height;
+    };
+    expect(await rejection(heightFor(1))).toMatchObject({ name: "NotCheckpointedError", newest: 13n });
+    await post(Number(node.chain.tip.header.height), 1n);
+    const { value: content } = await client.follow(NAMESPACE, { from: Height(12n) }).next();
+    if (content === undefined) throw new Error("expected block 12 to be final");
+    const { block } = await client.proveNamespace(content, checkpoints);
+    expect(block.checkpoint.height).toBe(node.chain.tip.header.height);
+    expect(block.position).toBe(64n);
+  });
+
+  it("a new checkpoint invalidates a proof against the latest one, but not a proof against the ring", async () => {
+    const { value: content } = await client.follow(NAMESPACE, { from: Height(12n) }).next();
+    const { value: early } = await client.follow(NAMESPACE, { from: Height(5n) }).next();
+    if (content === undefined || early === undefined) throw new Error("expected both blocks to be final");
+    const latest = await client.proveNamespace(content, checkpoints);
+    const ring = await client.proveNamespace(early, checkpoints);
+    await node.finalize();
+    await post(Number(node.chain.tip.header.height), 1n);
+    await contracts.verifier.verifyBlock(ring.block);
+    const refused = await rejection(contracts.verifier.verifyBlock(latest.block));
+    expect(String(refused)).toMatch(/Confirmation\w*Checkpoint/);
+    const again = await client.proveNamespace(content, checkpoints);
+    await contracts.verifier.verifyBlock(again.block);
+  });
+
+  it("proves a block against the latest checkpoint in the state if the L1 node has dropped all events", async () => {
+    const request = ({ method, params }: { readonly method: string; readonly params?: unknown }): Promise<unknown> =>
+      method === "eth_getLogs" ? Promise.resolve([]) : contracts.ethers.provider.send(method, params as unknown[]);
+    const lightClient = await contracts.lightClient.getAddress();
+    const source = lightClientCheckpoints({ provider: { request }, lightClient, deployedAtBlock: 0 });
+    const { height } = node.chain.tip.header;
+    await node.finalize();
+    const prove = async (from: bigint) => {
+      const { value: content } = await client.follow(NAMESPACE, { from: Height(from) }).next();
+      return (await client.proveNamespace(expectPresent(content ?? undefined, "a final block"), source)).block;
+    };
+    for (const from of [5n, height]) {
+      const block = await prove(from);
+      expect(block).toMatchObject({ position: 64n, checkpoint: { height } });
+      await contracts.verifier.verifyBlock(block);
+    }
+    expect(await rejection(prove(height + 1n))).toMatchObject({ name: "NotCheckpointedError", newest: height });
+  });
+});
+
+describe("light clients on other chains", () => {
+  it("accept the arguments that the SDK builds from L1 and a node", async () => {
+    const { world, lightClient, domain } = contracts;
+    const settings = { genesisHash: Header.hash(node.chain.at(0).header), epochLength: BigInt(EPOCH_LENGTH) };
+    const remote = await deployRemote(world, settings);
+    const view = await note(remote, await viewL1(world));
+    const l1 = {
+      request: ({ method, params }: { readonly method: string; readonly params?: unknown }) =>
+        Promise.resolve(view.answer(method, params as unknown[])),
+    };
+    const addresses = { stakeTable: domain.stakeTable, lightClient: await lightClient.getAddress() };
+    const make = remoteArguments({ client, committees, l1, ...addresses });
+    const [l1Hash, state] = [toHash(view.hash), await lightClient.state()];
+    const installed = CommitteeId(state.committee);
+    await remote.client.learn(...(await make.learn(installed, l1Hash)));
+    await remote.client.install(...(await make.install(installed)));
+    await remote.client.adopt(...(await make.adopt(l1Hash)));
+    expect((await remote.client.state()).height).toBe(state.height);
+    await node.finalize();
+    await remote.client.advance(...(await make.advance()));
+    expect((await remote.client.state()).height).toBe(node.chain.tip.header.height);
+    expect(await rejection(make.install(CommitteeId(9n)))).toMatchObject({ name: "RemoteArgumentsError" });
+  });
+});

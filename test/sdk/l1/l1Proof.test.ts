@@ -1,0 +1,124 @@
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
+
+import { hashBytes } from "../../../src/crypto/hash.ts";
+import * as Merkle from "../../../src/crypto/merkle.ts";
+import * as Checkpoint from "../../../src/lightclient/checkpoint.ts";
+import * as Header from "../../../src/protocol/Header.ts";
+import {
+  Height,
+  NamespaceId,
+  type CheckpointOnL1,
+  type CheckpointSource,
+  type Client,
+} from "../../../src/sdk/index.ts";
+import { startCluster, tampering, type Cluster } from "../cluster.ts";
+
+const NAMESPACE = NamespaceId(4242n);
+
+let cluster: Cluster;
+let client: Client;
+beforeEach(async () => {
+  cluster = await startCluster();
+  client = await cluster.client();
+});
+afterEach(() => cluster.close());
+
+function stored(height: number, position: bigint): CheckpointOnL1 {
+  const { header, hash } = cluster.node.chain.at(height);
+  return { position, blockHash: hash, height: header.height };
+}
+const sourceOf = (...all: readonly CheckpointOnL1[]): CheckpointSource => ({ checkpoints: () => Promise.resolve(all) });
+
+describe("which checkpoint a block is proven against", () => {
+  const at = (height: bigint, position: bigint) => ({ height: Height(height), position });
+
+  it("is the oldest ring entry at or above it, else the latest, else none", () => {
+    const ring = [at(30n, 2n), at(10n, 0n), at(20n, 1n)];
+    const all = [at(40n, Checkpoint.LATEST_POSITION), ...ring];
+    expect(Checkpoint.choose(all, Height(5n))?.position).toBe(0n);
+    expect(Checkpoint.choose(all, Height(10n))?.position).toBe(0n);
+    expect(Checkpoint.choose(all, Height(11n))?.position).toBe(1n);
+    expect(Checkpoint.choose(all, Height(31n))?.position).toBe(Checkpoint.LATEST_POSITION);
+    expect(Checkpoint.choose(all, Height(40n))?.position).toBe(Checkpoint.LATEST_POSITION);
+    expect(Checkpoint.choose(all, Height(41n))).toBeUndefined();
+  });
+});
+
+describe("SDK-7: proof arguments for L1", () => {
+  it("contain the checkpoint's fields, the history path, and the namespace and transaction proofs", async () => {
+    await client.enqueue(NamespaceId(1n), Uint8Array.of(9));
+    const { hash } = await client.enqueue(NAMESPACE, Uint8Array.of(1));
+    for (let i = 0; i < 6; i++) await cluster.node.finalize();
+    const confirmation = await client.waitForFinality(NAMESPACE, hash);
+    const source = sourceOf(stored(6, Checkpoint.LATEST_POSITION), stored(5, 3n), stored(4, 2n));
+    const { block, namespace, transaction } = await client.proveTransaction(confirmation, source);
+    expect(block.position).toBe(2n);
+    expect(block.checkpoint).toMatchObject({ height: 4n, history: cluster.node.chain.at(4).header.history });
+    expect(Header.hash(block.header)).toBe(cluster.node.chain.at(1).hash);
+    const root = Merkle.rootFromProof(
+      Merkle.leafHash(hashBytes(Header.hash(block.header))),
+      1n,
+      4n,
+      block.history.map(hashBytes),
+    );
+    expect(root).toEqual(hashBytes(block.checkpoint.history));
+    expect(namespace).toMatchObject({ entry: { namespace: NAMESPACE, txCount: 1n }, index: 1n, size: 2n });
+    expect(transaction).toMatchObject({ envelope: "0x0001", index: 0n, proof: [] });
+  });
+
+  it("need no history when the block is the checkpoint", async () => {
+    const { hash } = await client.enqueue(NAMESPACE, Uint8Array.of(1));
+    await cluster.node.finalize();
+    const confirmation = await client.waitForFinality(NAMESPACE, hash);
+    const { block } = await client.proveTransaction(confirmation, sourceOf(stored(1, Checkpoint.LATEST_POSITION)));
+    expect(block.history).toEqual([]);
+    expect(block.checkpoint.blockHash).toBe(Header.hash(block.header));
+  });
+
+  it("are rejected with the newest height while L1 is behind", async () => {
+    const { hash } = await client.enqueue(NAMESPACE, Uint8Array.of(1));
+    await cluster.node.finalize();
+    await cluster.node.finalize();
+    const confirmation = await client.waitForFinality(NAMESPACE, hash);
+    const behind = sourceOf(stored(0, Checkpoint.LATEST_POSITION));
+    await expect(client.proveTransaction(confirmation, behind)).rejects.toMatchObject({
+      name: "NotCheckpointedError",
+      height: 1n,
+      newest: 0n,
+    });
+    await expect(client.proveTransaction(confirmation, sourceOf())).rejects.toMatchObject({ newest: undefined });
+  });
+
+  it("for a whole namespace contain all its transactions, or prove its absence between its neighbours", async () => {
+    for (const id of [10n, 20n, 30n]) await client.enqueue(NamespaceId(id), Uint8Array.of(1));
+    await cluster.node.finalize();
+    const proofOf = async (id: bigint) => {
+      const following = client.follow(NamespaceId(id), { from: Height(1n) });
+      const { value } = await following.next();
+      await following.return();
+      if (value === undefined) throw new Error("expected block 1 to be final");
+      return client.proveNamespace(value, sourceOf(stored(1, Checkpoint.LATEST_POSITION)));
+    };
+    expect(await proofOf(20n)).toMatchObject({ kind: "present", transactions: ["0x0001"], namespace: { index: 1n } });
+    const between = { next: 2n, before: { namespace: 20n }, after_: { namespace: 30n }, size: 3n };
+    expect(await proofOf(25n)).toMatchObject({ kind: "absent", absence: between });
+    expect(await proofOf(5n)).toMatchObject({ absence: { next: 0n, after_: { namespace: 10n }, beforeProof: [] } });
+    expect(await proofOf(35n)).toMatchObject({ absence: { next: 3n, before: { namespace: 30n }, afterProof: [] } });
+  });
+
+  it("are not built from an endpoint's false history or false checkpoint header", async () => {
+    const { hash } = await client.enqueue(NAMESPACE, Uint8Array.of(1));
+    for (let i = 0; i < 3; i++) await cluster.node.finalize();
+    const confirmation = await client.waitForFinality(NAMESPACE, hash);
+    const source = sourceOf(stored(3, Checkpoint.LATEST_POSITION));
+    const falsePath = await cluster.client({ fetch: tampering(/history/, (json) => ({ ...Object(json), path: [] })) });
+    await expect(falsePath.proveTransaction(confirmation, source)).rejects.toMatchObject({
+      fault: { code: "not-in-history" },
+    });
+    const otherBlock = await (await fetch(`${cluster.endpoints[0] ?? ""}/v1/blocks/2`)).json();
+    const falseHeader = await cluster.client({ fetch: tampering(/blocks\/3$/, () => otherBlock) });
+    await expect(falseHeader.proveTransaction(confirmation, source)).rejects.toMatchObject({
+      fault: { code: "wrong-block" },
+    });
+  });
+});
