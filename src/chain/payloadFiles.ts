@@ -8,7 +8,6 @@ import * as Header from "../protocol/Header.ts";
 import { EMPTY_NAMESPACES } from "../protocol/NamespaceTable.ts";
 import { Epoch, View } from "../protocol/scalars.ts";
 import { FileSystemError, type FileHandle, type FileSystem } from "../storage/fileSystem.ts";
-import type { FinalBlock } from "./records.ts";
 
 /** The size at which a new file is started. */
 export const FILE_BYTES = 256 * 1024 * 1024;
@@ -32,7 +31,10 @@ export interface PayloadPlace {
 export const NO_PLACE: PayloadPlace = { file: 0, offset: 0, length: 0 };
 
 /** Undefined if the payload was pruned, or is damaged. */
-export function readPayload(files: PayloadReader, { header, place }: FinalBlock): Promise<Uint8Array | undefined> {
+export function readPayload(
+  files: PayloadReader,
+  { header, place }: { readonly header: Header.Header; readonly place: PayloadPlace },
+): Promise<Uint8Array | undefined> {
   const isGone = place.length === 0 && header.namespaces !== EMPTY_NAMESPACES;
   return isGone ? Promise.resolve(undefined) : files.read(Header.hash(header), place);
 }

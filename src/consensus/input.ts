@@ -6,7 +6,6 @@ import type { Proposal } from "../protocol/Proposal.ts";
 import type { Epoch, View } from "../protocol/scalars.ts";
 import type { Verified } from "../protocol/Verified.ts";
 import type { SignedVote, Vote } from "../protocol/Vote.ts";
-import type { Contradiction } from "./output.ts";
 
 /**
  * An input to consensus. The caller must follow these rules:
@@ -96,6 +95,11 @@ export interface ConflictVerified {
   readonly isVoteValid: boolean;
   readonly isAgainstValid: boolean;
 }
+
+/** Another vote, whose signature is not checked yet, or a certificate, whose signature is valid. */
+export type Contradiction =
+  | { readonly type: "vote"; readonly vote: SignedVote }
+  | { readonly type: "certificate"; readonly certificate: Certificate };
 
 /** A verified certificate for the current epoch, from any peer. */
 export interface CertificateReceived {

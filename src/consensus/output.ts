@@ -5,7 +5,7 @@ import type { Header } from "../protocol/Header.ts";
 import type { CommitteeId, Epoch, Height, View } from "../protocol/scalars.ts";
 import type { Proposal } from "../protocol/Proposal.ts";
 import type { SignedVote, Vote } from "../protocol/Vote.ts";
-import type { Peer, Timer, Verdict } from "./input.ts";
+import type { Contradiction, Peer, Timer, Verdict } from "./input.ts";
 import type { Rejection } from "./rejection.ts";
 
 /**
@@ -138,11 +138,6 @@ export interface VerifyConflict {
   readonly vote: SignedVote;
   readonly against: Contradiction;
 }
-
-/** Another vote, whose signature is not checked yet, or a certificate, whose signature is valid. */
-export type Contradiction =
-  | { readonly type: "vote"; readonly vote: SignedVote }
-  | { readonly type: "certificate"; readonly certificate: Certificate };
 
 /**
  * Lists all missing data, most urgent first. It is emitted whenever the list changes, including when it becomes empty.

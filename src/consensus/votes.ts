@@ -7,7 +7,7 @@ import { expectPresent } from "../runtime/assert.ts";
 import { certificatesOf, isSigner } from "./evidence.ts";
 import { isQuorum, type Context } from "./context.ts";
 import { emit, updateView, type Draft } from "./draft.ts";
-import type { Contradiction } from "./output.ts";
+import type { Contradiction } from "./input.ts";
 import { recordOf, type Slot, type ViewRecord } from "./state.ts";
 
 /**

@@ -1,3 +1,4 @@
+import { backoffMs } from "../runtime/retry.ts";
 import type { Offence } from "./transport.ts";
 
 /**
@@ -44,6 +45,6 @@ export function isBanned(score: PeerScore, nowMs: number): boolean {
 export function penalize(score: PeerScore, offence: Offence | TransportOffence, nowMs: number): PeerScore {
   const points = pointsAt(score, nowMs) + POINTS[offence];
   if (points < BAN_POINTS) return { ...score, points, updatedMs: nowMs };
-  const durationMs = Math.min(BAN_FIRST_MS * 2 ** Math.min(score.bans, 30), BAN_MAX_MS);
+  const durationMs = backoffMs({ firstMs: BAN_FIRST_MS, maxMs: BAN_MAX_MS }, score.bans + 1);
   return { points: 0, updatedMs: nowMs, bans: score.bans + 1, bannedUntilMs: nowMs + durationMs };
 }

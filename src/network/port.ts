@@ -2,6 +2,7 @@ import { createServer, type AddressInfo, type Server, type Socket } from "node:n
 
 import type { CancelTimer, Clock } from "../runtime/clock.ts";
 import type { Logger } from "../runtime/logger.ts";
+import { PerSecond } from "../runtime/perSecond.ts";
 import { addressGroup } from "./networkField.ts";
 
 /** NET-8: limits on incoming connections. A stranger is any client whose address does not belong to a member. */
@@ -51,13 +52,14 @@ export class Port {
   #second = 0;
   /** New connections in the current second, by member address. */
   readonly #arrivals = new Map<string, number>();
-  #attempts = 0;
+  readonly #attempts: PerSecond;
   #at = { host: "", port: 0 };
   #closedMs = -Infinity;
   #cancelReopening: CancelTimer | undefined;
 
   constructor(options: PortOptions) {
     this.#options = options;
+    this.#attempts = new PerSecond(options.clock);
     this.#server = createServer({ noDelay: true }, (socket) => {
       this.#accept(socket);
     });
@@ -113,7 +115,6 @@ export class Port {
     if (second !== this.#second) {
       this.#second = second;
       this.#arrivals.clear();
-      this.#attempts = 0;
     }
     const members = membersAt(address);
     const arrivals = this.#arrivals.get(address) ?? 0;
@@ -124,9 +125,9 @@ export class Port {
     }
     // Excess connections from a member's address are treated as a stranger's, so that a single member cannot flood the
     // port.
-    this.#attempts++;
-    if (this.#attempts > caps.attemptsPerSecond) this.#closeForAWhile();
-    return this.#attempts <= caps.strangersPerSecond;
+    const attempts = this.#attempts.add();
+    if (attempts > caps.attemptsPerSecond) this.#closeForAWhile();
+    return attempts <= caps.strangersPerSecond;
   }
 
   #closeForAWhile(): void {

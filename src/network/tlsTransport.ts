@@ -12,6 +12,7 @@ import { systemClock, type CancelTimer, type Clock } from "../runtime/clock.ts";
 import { codeOf } from "../runtime/errors.ts";
 import { silentLogger, type Logger } from "../runtime/logger.ts";
 import { systemRandom, type Random } from "../runtime/random.ts";
+import { backoffMs } from "../runtime/retry.ts";
 import { createIdentity, type TransportIdentity } from "./certificate.ts";
 import { Connection, type ConnectionTimes } from "./connection.ts";
 import { formatAddress, parseAddress } from "./networkField.ts";
@@ -261,9 +262,9 @@ class TlsNode implements TlsTransport {
     this.#dials.set(id, dial);
     if (dial.cancel !== undefined || dial.connection !== undefined) return;
     const { dialFirstMs, dialMaxMs, dialDelayMs } = this.#times;
-    const backOffMs = Math.min(dialMaxMs, dialFirstMs * 2 ** Math.min(dial.attempts - 1, 30));
+    const pauseMs = backoffMs({ firstMs: dialFirstMs, maxMs: dialMaxMs }, dial.attempts);
     // Jitter keeps the nodes from all dialling at once after a network-wide restart.
-    const waitMs = dial.attempts === 0 ? 0 : backOffMs * (0.5 + this.#random.fraction() / 2);
+    const waitMs = dial.attempts === 0 ? 0 : pauseMs * (0.5 + this.#random.fraction() / 2);
     dial.cancel = this.#clock.setTimer(waitMs + (this.self < id ? 0 : dialDelayMs), () => {
       dial.cancel = undefined;
       this.#dial(id, dial);

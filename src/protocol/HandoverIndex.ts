@@ -2,7 +2,6 @@ import { concatBytes } from "../codec/hex.ts";
 import { hashBytes, keccakHash, toHash, type Hash } from "../crypto/hash.ts";
 import { sizedRoot } from "../crypto/merkle.ts";
 import { wordOf } from "../crypto/typedData.ts";
-import type { Payload } from "./Payload.ts";
 import { NamespaceId, U64_MAX, type Height } from "./scalars.ts";
 import * as Transaction from "./Transaction.ts";
 
@@ -43,7 +42,7 @@ export function transaction(size: number, root: Uint8Array): Transaction.Transac
 }
 
 /** The hashes of a block's transactions in the indexed namespace, in order. */
-export function listed(payload: Payload): Hash[] {
+export function listed(payload: readonly { namespace: NamespaceId; envelopes: readonly Uint8Array[] }[]): Hash[] {
   const envelopes = payload.find(({ namespace }) => namespace === LISTED)?.envelopes ?? [];
   return envelopes.flatMap((envelope) => {
     const opened = Transaction.open(envelope);

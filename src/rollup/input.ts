@@ -1,3 +1,4 @@
+import { toJson } from "../codec/json.ts";
 import type { Reader } from "../codec/reader.ts";
 import type { Writer } from "../codec/writer.ts";
 import { hashBytes, hashFromBytes, type Hash } from "../crypto/hash.ts";
@@ -61,9 +62,7 @@ export class InputError extends Error {
   readonly fault: InputFault;
 
   constructor(fault: InputFault) {
-    super(
-      `${fault.code}: ${JSON.stringify(fault, (_, value: unknown) => (typeof value === "bigint" ? String(value) : value))}`,
-    );
+    super(`${fault.code}: ${toJson(fault)}`);
     this.fault = fault;
   }
 }

@@ -65,7 +65,7 @@ class KeyDirectory implements LocalKeys {
   readonly #entries = new Map<number, Entry>();
   readonly #listeners: (() => void)[] = [];
   #cancel: CancelTimer = () => undefined;
-  #turn: Promise<void> = Promise.resolve();
+  #reloading: Promise<void> | undefined;
   #lastLoggedError = "";
 
   constructor(options: LocalKeysOptions) {
@@ -117,10 +117,10 @@ class KeyDirectory implements LocalKeys {
 
   watch(): void {
     this.#cancel = this.#options.clock.setTimer(RELOAD_MS, () => {
-      this.#turn = this.load().catch((error: unknown) => {
+      this.#reloading = this.load().catch((error: unknown) => {
         this.#logOnce("a voting key cannot be used", error);
       });
-      void this.#turn.then(() => {
+      void this.#reloading.then(() => {
         if (this.#cancel !== CLOSED) this.watch();
       });
     });
@@ -136,7 +136,7 @@ class KeyDirectory implements LocalKeys {
   async close(): Promise<void> {
     this.#cancel();
     this.#cancel = CLOSED;
-    await this.#turn;
+    await this.#reloading;
     for (const { opened } of this.#entries.values()) await opened?.close();
   }
 }

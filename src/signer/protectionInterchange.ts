@@ -1,6 +1,7 @@
 import { z } from "zod";
 
 import { fromHex, toHex } from "../codec/hex.ts";
+import { hexText } from "../codec/schemas.ts";
 import { PUBLIC_KEY_BYTES } from "../crypto/bls.ts";
 import { toHash } from "../crypto/hash.ts";
 import { Epoch, U64_MAX } from "../protocol/scalars.ts";
@@ -21,11 +22,8 @@ export const INTERCHANGE_BYTES_MAX = 4 * 1024;
 const schema = z.object({
   format: z.literal(FORMAT),
   version: z.literal(FORMAT_VERSION),
-  genesisHash: z
-    .string()
-    .regex(/^0x[0-9a-f]{64}$/)
-    .transform(toHash),
-  publicKey: z.string().regex(new RegExp(`^0x[0-9a-f]{${String(2 * PUBLIC_KEY_BYTES)}}$`)),
+  genesisHash: hexText({ bytes: 32, isLowerCase: true }).transform(toHash),
+  publicKey: hexText({ bytes: PUBLIC_KEY_BYTES, isLowerCase: true }),
   closedEpoch: z
     .string()
     .regex(/^(?:0|[1-9][0-9]{0,19})$/)

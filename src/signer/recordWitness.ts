@@ -1,5 +1,7 @@
 import { crc32 } from "node:zlib";
 
+import { toError } from "../runtime/errors.ts";
+import { Serial } from "../runtime/serial.ts";
 import { FileSystemError, type FileSystem } from "../storage/fileSystem.ts";
 import type { WriteAheadLog } from "../storage/writeAheadLog.ts";
 import { segmentName } from "../storage/writeAheadLogSegment.ts";
@@ -64,7 +66,8 @@ export async function followLog(
 ): Promise<(length: number) => Promise<void>> {
   let witnessed = await keepOneWitness(fileSystem, directory, log.nextIndex);
   let segment: number | undefined;
-  let turn = Promise.resolve();
+  const turns = new Serial();
+  let failure: Error | undefined;
 
   async function advance(length: number): Promise<void> {
     if (length > witnessed) {
@@ -79,8 +82,17 @@ export async function followLog(
   }
 
   await advance(log.nextIndex);
-  // A failure stays in the chain, so nothing more is signed until the record has been opened and checked again.
-  return (length) => (turn = turn.then(() => advance(length)));
+  return (length) =>
+    turns.run(async () => {
+      // After a failure, nothing more is signed until the record has been opened and checked again.
+      if (failure !== undefined) throw failure;
+      try {
+        await advance(length);
+      } catch (error) {
+        failure = toError(error);
+        throw failure;
+      }
+    });
 }
 
 /** A crash can leave several witnesses, or none. Returns the length in the name of the one that remains. */

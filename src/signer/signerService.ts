@@ -1,3 +1,4 @@
+import { toJson } from "../codec/json.ts";
 import { keyHash } from "../crypto/bls.ts";
 import type { Hash } from "../crypto/hash.ts";
 import type { Resume } from "../protocol/Resume.ts";
@@ -236,8 +237,5 @@ function stateOf(signer: LocalKey): KeyState {
 }
 
 function describe(detail: object): string {
-  return JSON.stringify(detail, (_, value: unknown) => (typeof value === "bigint" ? value.toString() : value)).slice(
-    0,
-    1_000,
-  );
+  return toJson(detail).slice(0, 1_000);
 }

@@ -2,6 +2,8 @@ import { mkdir } from "node:fs/promises";
 
 import { ClassicLevel, type DatabaseOptions } from "classic-level";
 
+import { Serial } from "../runtime/serial.ts";
+
 export type Row<K, V> =
   { readonly type: "put"; readonly key: K; readonly value: V } | { readonly type: "del"; readonly key: K };
 
@@ -25,14 +27,8 @@ export async function openLevelDb<K, V>(path: string, options: DatabaseOptions<K
   const database = new ClassicLevel<K, V>(path, options);
   await database.open();
   let hasFailed = false;
-  let last: Promise<unknown> = Promise.resolve();
-
-  /** Writes take turns, because one that is already queued in LevelDB would land behind the torn record. */
-  function inTurn(work: () => Promise<void>): Promise<void> {
-    const done = last.then(work);
-    last = done.catch(() => undefined);
-    return done;
-  }
+  // Writes take turns, because one that is already queued in LevelDB would land behind the torn record.
+  const turns = new Serial();
 
   async function recover(): Promise<void> {
     if (!hasFailed) return;
@@ -43,11 +39,11 @@ export async function openLevelDb<K, V>(path: string, options: DatabaseOptions<K
 
   return {
     reader: async () => {
-      if (hasFailed) await inTurn(recover);
+      if (hasFailed) await turns.run(recover);
       return database;
     },
     write: (rows, { sync }) =>
-      inTurn(async () => {
+      turns.run(async () => {
         await recover();
         try {
           await database.batch(rows, { sync });
@@ -58,7 +54,7 @@ export async function openLevelDb<K, V>(path: string, options: DatabaseOptions<K
         }
       }),
     close: () =>
-      inTurn(async () => {
+      turns.run(async () => {
         hasFailed = false;
         await database.close();
       }),

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { ClassicLevel } from "classic-level";
 
 import { codeOf, messageOf } from "../runtime/errors.ts";
+import { Serial } from "../runtime/serial.ts";
 import { FileSystemError, fileSystemError, type FileFault, type Unlock } from "./fileSystem.ts";
 
 /**
@@ -24,15 +25,14 @@ const FAULTS: readonly (readonly [RegExp, FileFault])[] = [
 
 /** The files that this process has locked. LevelDB would release the lock while refusing a second attempt. */
 const held = new Set<string>();
-let turn: Promise<unknown> = Promise.resolve();
+const turns = new Serial();
 
 /**
  * Takes the lock at `path`, a folder that contains nothing else, until the process exits or calls the returned function.
  * A damaged lock is repaired. Rejects with `FileSystemError`, whose fault is `locked` if the lock is taken.
  */
 export function lockPath(path: string): Promise<Unlock> {
-  const locking = turn.then(() => acquire(path));
-  turn = locking.catch(() => undefined);
+  const locking = turns.run(() => acquire(path));
   return locking.catch((error: unknown) => {
     throw fileSystemError(path, error);
   });

@@ -1,5 +1,6 @@
 import { assert } from "../runtime/assert.ts";
 import { messageOf } from "../runtime/errors.ts";
+import { Serial } from "../runtime/serial.ts";
 import { type FileHandle, type FileSystem, type Unlock } from "./fileSystem.ts";
 import {
   durableAfter,
@@ -106,7 +107,7 @@ export class WriteAheadLog {
   #pendingBytes = 0;
   #waiters: Waiter[] = [];
   #flushing = false;
-  #turn: Promise<void> = Promise.resolve();
+  readonly #turns = new Serial();
   #failure: WriteAheadLogFailedError | undefined;
   #closed = false;
 
@@ -199,7 +200,7 @@ export class WriteAheadLog {
     });
     if (!this.#flushing) {
       this.#flushing = true;
-      void this.#exclusive(() => this.#flush());
+      void this.#turns.run(() => this.#flush());
     }
     return done;
   }
@@ -216,7 +217,7 @@ export class WriteAheadLog {
 
   /** Deletes the segments that have only records below `index`. */
   truncateBelow(index: number): Promise<void> {
-    return this.#exclusive(async () => {
+    return this.#turns.run(async () => {
       if (this.#failure !== undefined) throw this.#failure;
       for (;;) {
         const [oldest, next] = this.#segments;
@@ -236,7 +237,7 @@ export class WriteAheadLog {
     this.#closed = true;
     try {
       await synced;
-      await this.#exclusive(async () => {
+      await this.#turns.run(async () => {
         if (this.#failure === undefined) {
           await this.#handle.write(encodeMark(this.#nextIndex), this.#size);
           await this.#handle.sync();
@@ -252,12 +253,6 @@ export class WriteAheadLog {
   async release(): Promise<void> {
     this.#closed = true;
     await this.#handle.close().finally(this.#unlock);
-  }
-
-  #exclusive(work: () => Promise<void>): Promise<void> {
-    const done = this.#turn.then(work);
-    this.#turn = done.catch(() => undefined);
-    return done;
   }
 
   async #flush(): Promise<void> {
