@@ -8,7 +8,6 @@ import type { Logger } from "../runtime/logger.ts";
 import type { Random } from "../runtime/random.ts";
 import { openLocalKeys, type LocalKeys } from "../signer/localKeys.ts";
 import { InterchangeError } from "../signer/protectionInterchange.ts";
-import { ProtectionRecordError } from "../signer/recordFiles.ts";
 import { RemoteKeys } from "../signer/remoteKeys.ts";
 import type { Link, LinkEvents } from "../signer/remoteMessages.ts";
 import type { VotingKeys } from "../signer/signer.ts";
@@ -22,6 +21,7 @@ import {
 } from "../signer/validatorKeys.ts";
 import { FileSystemError } from "../storage/fileSystem.ts";
 import { nodeFileSystem } from "../storage/nodeFileSystem.ts";
+import { ProtectionRecordError } from "../storage/recordFiles.ts";
 import type { NodeConfig } from "./nodeConfig.ts";
 
 type KeySettings = Pick<NodeConfig, "keyDir" | "keyPasswordFile">;

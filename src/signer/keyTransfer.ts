@@ -5,9 +5,9 @@ import type { Hash } from "../crypto/hash.ts";
 import { decryptKey, KeystoreError, readKeyText, writeKeyFile } from "../program/keystore.ts";
 import type { Epoch } from "../protocol/scalars.ts";
 import type { FileSystem } from "../storage/fileSystem.ts";
+import { isLost, ProtectionRecordError } from "../storage/recordFiles.ts";
 import { exportProtection, importProtection, parseJson } from "./protectionInterchange.ts";
 import { createProtectionRecord, openProtectionRecord } from "./protectionRecord.ts";
-import { isLost, ProtectionRecordError } from "./recordFiles.ts";
 import { closedUpTo } from "./slashingProtection.ts";
 import {
   NEXT_TRANSPORT_KEY_NAME,

@@ -5,8 +5,8 @@ import type { Domain } from "../protocol/Domain.ts";
 import type { CancelTimer, Clock } from "../runtime/clock.ts";
 import type { Logger } from "../runtime/logger.ts";
 import type { FileSystem } from "../storage/fileSystem.ts";
+import { isLost } from "../storage/recordFiles.ts";
 import { openLocalSigner, type LocalSigner } from "./localSigner.ts";
-import { isLost } from "./recordFiles.ts";
 import type { Signer, VotingKeys } from "./signer.ts";
 import { readVotingKey, votingKeyNumbers, type VotingKey } from "./validatorKeys.ts";
 

@@ -6,8 +6,8 @@ import { PUBLIC_KEY_BYTES } from "../crypto/bls.ts";
 import { toHash } from "../crypto/hash.ts";
 import { Epoch, U64_MAX } from "../protocol/scalars.ts";
 import type { FileSystem } from "../storage/fileSystem.ts";
+import { ProtectionRecordError } from "../storage/recordFiles.ts";
 import { createProtectionRecord, openProtectionRecord, type ProtectedKey } from "./protectionRecord.ts";
-import { ProtectionRecordError } from "./recordFiles.ts";
 import { closedUpTo, highestEpoch } from "./slashingProtection.ts";
 
 /**

@@ -1,6 +1,6 @@
+import { equalBytes, toHex } from "../codec/hex.ts";
 import { Reader } from "../codec/reader.ts";
 import { Writer } from "../codec/writer.ts";
-import { equalBytes, toHex } from "../codec/hex.ts";
 import { PUBLIC_KEY_BYTES } from "../crypto/bls.ts";
 import { hashBytes, hashFromBytes, type Hash } from "../crypto/hash.ts";
 import * as Evidence from "../protocol/Evidence.ts";
@@ -9,8 +9,8 @@ import { Epoch, View } from "../protocol/scalars.ts";
 import * as Vote from "../protocol/Vote.ts";
 import { messageOf } from "../runtime/errors.ts";
 import type { FileSystem } from "../storage/fileSystem.ts";
+import { createRecordFiles, openRecordFiles, ProtectionRecordError, type RecordLog } from "../storage/recordFiles.ts";
 import type { WriteAheadLog } from "../storage/writeAheadLog.ts";
-import { createRecordFiles, openRecordFiles, ProtectionRecordError, type RecordLog } from "./recordFiles.ts";
 import { fresh, note, VIEWS_MAX, type Disabled, type Protection } from "./slashingProtection.ts";
 
 /**

@@ -15,8 +15,8 @@ import {
 } from "../program/keystore.ts";
 import type { Random } from "../runtime/random.ts";
 import { FileSystemError, type FileSystem } from "../storage/fileSystem.ts";
+import { hasRecordFiles } from "../storage/recordFiles.ts";
 import { createProtectionRecord } from "./protectionRecord.ts";
-import { hasRecordFiles } from "./recordFiles.ts";
 import { fresh } from "./slashingProtection.ts";
 
 /**

@@ -7,8 +7,8 @@ import { configured } from "../../src/node/identity.ts";
 import { exitCodeOf } from "../../src/program/failure.ts";
 import { SecretFileError } from "../../src/program/secretFile.ts";
 import { ConfigError } from "../../src/runtime/configError.ts";
-import { ProtectionRecordError } from "../../src/signer/recordFiles.ts";
 import { FileSystemError } from "../../src/storage/fileSystem.ts";
+import { ProtectionRecordError } from "../../src/storage/recordFiles.ts";
 
 describe("exit code 2 is only for what a restart cannot cure", () => {
   it.each<readonly [number, string, Error]>([

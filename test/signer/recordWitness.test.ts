@@ -10,11 +10,11 @@ import { createSigningRecord, openSigningRecord } from "../../src/opstack/bond/s
 import { Epoch, NamespaceId, View } from "../../src/protocol/scalars.ts";
 import * as Vote from "../../src/protocol/Vote.ts";
 import { createProtectionRecord, openProtectionRecord } from "../../src/signer/protectionRecord.ts";
-import { createRecordFiles, isLost, openRecordFiles, type RecordLog } from "../../src/signer/recordFiles.ts";
-import { MARKER, MARKER_TEXT } from "../../src/signer/recordWitness.ts";
 import { fresh } from "../../src/signer/slashingProtection.ts";
 import type { FileSystem } from "../../src/storage/fileSystem.ts";
 import { nodeFileSystem } from "../../src/storage/nodeFileSystem.ts";
+import { createRecordFiles, isLost, openRecordFiles, type RecordLog } from "../../src/storage/recordFiles.ts";
+import { MARKER, MARKER_TEXT } from "../../src/storage/recordWitness.ts";
 import { WriteAheadLog, WriteAheadLogFailedError } from "../../src/storage/writeAheadLog.ts";
 import { PowerLoss, SimulatedDisk } from "../storage/simulatedFileSystem.ts";
 import { seededRandom } from "../support/seededRandom.ts";

@@ -1,16 +1,16 @@
+import { fromHex, toHex, type Hex } from "../../codec/hex.ts";
 import { decodeAll } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
-import { fromHex, toHex, type Hex } from "../../codec/hex.ts";
 import { hashBytes, hashFromBytes, ZERO_HASH, type Hash } from "../../crypto/hash.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
+import type { FileSystem } from "../../storage/fileSystem.ts";
 import {
   createRecordFiles,
   isLost,
   openRecordFiles,
   ProtectionRecordError,
   type RecordLog,
-} from "../../signer/recordFiles.ts";
-import type { FileSystem } from "../../storage/fileSystem.ts";
+} from "../../storage/recordFiles.ts";
 import type { WriteAheadLog } from "../../storage/writeAheadLog.ts";
 import type { BlockId } from "../chain/entry.ts";
 

@@ -2,9 +2,9 @@ import { crc32 } from "node:zlib";
 
 import { toError } from "../runtime/errors.ts";
 import { Serial } from "../runtime/serial.ts";
-import { FileSystemError, type FileSystem } from "../storage/fileSystem.ts";
-import type { WriteAheadLog } from "../storage/writeAheadLog.ts";
-import { segmentName } from "../storage/writeAheadLogSegment.ts";
+import { FileSystemError, type FileSystem } from "./fileSystem.ts";
+import type { WriteAheadLog } from "./writeAheadLog.ts";
+import { segmentName } from "./writeAheadLogSegment.ts";
 
 /**
  * SIGN-14: notices that a record's log has gone back in time. A restore can reproduce any content, even in the original

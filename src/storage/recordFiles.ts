@@ -1,6 +1,6 @@
-import { FileSystemError, type FileSystem } from "../storage/fileSystem.ts";
-import { WriteAheadLog, WriteAheadLogCorruptError, type WriteAheadLogOptions } from "../storage/writeAheadLog.ts";
+import { FileSystemError, type FileSystem } from "./fileSystem.ts";
 import { findRollback, followLog, MARKER, MARKER_TEXT, removeWitnesses } from "./recordWitness.ts";
+import { WriteAheadLog, WriteAheadLogCorruptError, type WriteAheadLogOptions } from "./writeAheadLog.ts";
 
 /**
  * A slashing-protection record consists of a write-ahead log, a marker file and a witness. The log stores the marker's
