@@ -9,7 +9,7 @@ import type { Clock } from "../src/runtime/clock.ts";
 import type { Logger } from "../src/runtime/logger.ts";
 import { configForRemote, type RelayerConfig, type RemoteClientConfig } from "./config.ts";
 import { createDuties, createRemoteDuties } from "./duties/all.ts";
-import type { ClientSources, Policy, Preflight, ScheduledDuty } from "./duties/duty.ts";
+import type { ClientSources, ScheduledDuty } from "./duties/duty.ts";
 import type { CheckedSigner } from "./keys/checkedSigner.ts";
 import { signerForRemote } from "./keys/openSigner.ts";
 import { askForProofs } from "./l1/askForProofs.ts";
@@ -26,9 +26,7 @@ import type { Nodes } from "./nodes/nodes.ts";
 import { signedOnly } from "./nodes/signedOnly.ts";
 import { openOutboxFolder } from "./outboxFolder.ts";
 import { queueName } from "./queue.ts";
-import type { Session } from "./session.ts";
 import type { Chain } from "./tx/chain.ts";
-import { hasLastFailed } from "./tx/intentStatus.ts";
 import type { LevelStore } from "./tx/levelStore.ts";
 import type { Signer } from "./tx/signer.ts";
 import type { RevertClass } from "./tx/txManager.ts";
@@ -192,54 +190,6 @@ function createRemotePorts(
 }
 
 /** EIP-712 domain of everything that validators sign. */
-function domainOf(book: AddressBook): Domain & { readonly salt: Hash } {
+export function domainOf(book: AddressBook): Domain & { readonly salt: Hash } {
   return { chainId: BigInt(book.chainId), stakeTable: book.stakeTable, salt: book.genesisHash };
-}
-
-/** Builds the inputs of the duties. Without a session, no intent is reported as open. */
-export function createSources(
-  ports: Ports,
-  config: RelayerConfig,
-  session: Pick<Session, "outbox" | "manager"> | undefined,
-  logger: Logger,
-  isAdvanceAsked = (): boolean => false,
-): ClientSources {
-  const { book, reader, stake, nodes, posted, freezes } = ports;
-  return {
-    reader,
-    stake,
-    nodes,
-    posted,
-    freezes,
-    logger,
-    contracts: book,
-    domain: domainOf(book),
-    preflight: (to, data) => preflight(ports, to, data),
-    isOpen: (group) =>
-      session?.outbox.intents().some(({ intent }) => {
-        const kind = intent.group === group ? session.manager.status(intent.id)?.kind : undefined;
-        return kind === "planned" || kind === "pending";
-      }) ?? false,
-    isBusy: (group) => session?.manager.isBusy(group) ?? false,
-    hasLastFailed: (group) => session !== undefined && hasLastFailed(session.outbox, group),
-    policy: policyOf(config),
-    isAdvanceAsked,
-  };
-}
-
-function policyOf({ postEveryBlocks, postEverySeconds, postDeadlineSeconds, ...config }: RelayerConfig): Policy {
-  const { rotate, pay, recordOutages } = config;
-  const post = {
-    everyBlocks: BigInt(postEveryBlocks),
-    everySeconds: BigInt(postEverySeconds),
-    deadlineSeconds: BigInt(postDeadlineSeconds),
-  };
-  return { post, rotate, pay, recordOutages };
-}
-
-async function preflight(ports: Ports, to: string, data: string): Promise<Preflight> {
-  const outcome = await ports.chain.simulate({ from: ports.signer.address, to, data });
-  if (outcome.kind === "ok") return { kind: "ok" };
-  const { verdict, name } = ports.classify(outcome.revertData);
-  return { kind: "refused", verdict, name };
 }

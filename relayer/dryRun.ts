@@ -1,11 +1,12 @@
 import { formatEther, formatUnits } from "ethers";
 
 import type { Logger } from "../src/runtime/logger.ts";
-import { createSources, type Ports } from "./assemble.ts";
+import type { Ports } from "./assemble.ts";
 import type { RelayerConfig } from "./config.ts";
 import { toIntent } from "./duties/drafts.ts";
-import { Rounds } from "./round.ts";
 import { txLimits } from "./relayer.ts";
+import { Rounds } from "./round.ts";
+import { createSources } from "./sources.ts";
 import { feesFor } from "./tx/feePolicy.ts";
 
 /**

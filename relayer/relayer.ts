@@ -1,29 +1,30 @@
 import { formatEther } from "ethers";
 
+import { toHex } from "../src/codec/hex.ts";
 import { sleep, type CancelTimer, type Clock } from "../src/runtime/clock.ts";
 import { messageOf } from "../src/runtime/errors.ts";
 import type { Logger } from "../src/runtime/logger.ts";
 import type { Random } from "../src/runtime/random.ts";
-import { toHex } from "../src/codec/hex.ts";
-import { createWakeup, type Wakeup } from "./wakeup.ts";
-import { createSources, type Ports } from "./assemble.ts";
+import { withoutRepeats } from "../src/runtime/withoutRepeats.ts";
+import type { Ports } from "./assemble.ts";
 import type { JobWorker, QueueBackend } from "./backends/backend.ts";
 import type { RelayerConfig } from "./config.ts";
-import { dailyCost } from "./metrics/dailyCost.ts";
 import { PRIORITY, toIntent } from "./duties/drafts.ts";
 import type { State } from "./duties/duty.ts";
 import { Failures } from "./failures.ts";
 import type { HeadHints } from "./l1/headHints.ts";
+import { dailyCost } from "./metrics/dailyCost.ts";
 import type { Metrics } from "./metrics/metrics.ts";
 import { openQueue, startWorker, type IntentQueue } from "./queue.ts";
 import { Rounds, type Put } from "./round.ts";
 import { openSession, runSession, type Session } from "./session.ts";
+import { createSources } from "./sources.ts";
 import { refuseForeignSender } from "./tx/foreignSender.ts";
 import { FenceLostError } from "./tx/keyLock.ts";
 import type { LevelStore } from "./tx/levelStore.ts";
 import { neededAgain } from "./tx/neededAgain.ts";
 import type { TxLimits } from "./tx/txManager.ts";
-import { withoutRepeats } from "../src/runtime/withoutRepeats.ts";
+import { createWakeup, type Wakeup } from "./wakeup.ts";
 
 export interface RelayerOptions {
   readonly config: RelayerConfig;

@@ -1,24 +1,16 @@
 import * as z from "zod";
 
+import * as Views from "../../src/api/views.ts";
 import { toHex } from "../../src/codec/hex.ts";
 import { nobleBls } from "../../src/crypto/blsNoble.ts";
 import { keccakHash } from "../../src/crypto/hash.ts";
-import * as Views from "../../src/api/views.ts";
 import { presentMembers } from "../../src/protocol/Committee.ts";
 import type * as Evidence from "../../src/protocol/Evidence.ts";
 import * as Resume from "../../src/protocol/Resume.ts";
 import * as Vote from "../../src/protocol/Vote.ts";
-import { tryEncode } from "../l1/encode.ts";
-import { encodeSlash } from "../l1/encode.ts";
 import { standalone, type Draft } from "./drafts.ts";
 import type { Duty, Sources } from "./duty.ts";
-
-/** 96-byte keys, grouped by what they signed. Those that signed both statements are slashed. */
-export interface SignerLists {
-  readonly both: readonly Uint8Array[];
-  readonly onlyFirst: readonly Uint8Array[];
-  readonly onlySecond: readonly Uint8Array[];
-}
+import { encodeSlash, tryEncode, type SignerLists } from "./encode.ts";
 
 /** REPORT-1: handles two votes, a vote and a certificate, and two certificates in the same way. */
 export function compareSigners(first: readonly Uint8Array[], second: readonly Uint8Array[]): SignerLists {

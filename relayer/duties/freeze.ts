@@ -1,10 +1,10 @@
 import { keccakHash } from "../../src/crypto/hash.ts";
 import { totalWeight, type Committee } from "../../src/protocol/Committee.ts";
 import type { ValidatorId } from "../../src/protocol/scalars.ts";
-import { committeeArguments, encodeCall, encodeFreeze } from "../l1/encode.ts";
 import { isHalted } from "../l1/reader.ts";
 import { standalone, type Draft } from "./drafts.ts";
 import type { ClientDuty, ClientSources, Duty, State } from "./duty.ts";
+import { committeeArguments, encodeCall, encodeFreeze } from "./encode.ts";
 import { findDeepFork, findFork, type Fork } from "./forks.ts";
 import type { Installation } from "./install.ts";
 

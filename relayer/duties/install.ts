@@ -1,9 +1,9 @@
 import { installArguments, type KeyFile } from "../../src/l1/lightClient/installation.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import type { CommitteeId } from "../../src/protocol/scalars.ts";
-import { encodeCall } from "../l1/encode.ts";
 import { standalone, type Draft } from "./drafts.ts";
 import type { ClientDuty, ClientSources } from "./duty.ts";
+import { encodeCall } from "./encode.ts";
 
 /** How many recent committee files are searched for keys. A key found only in older files is written again. */
 const COMMITTEES_READ = 64;

@@ -1,10 +1,10 @@
 import * as Checkpoint from "../../src/lightclient/checkpoint.ts";
 import * as Header from "../../src/protocol/Header.ts";
-import { encodeCall } from "../l1/encode.ts";
 import { DAY_SECONDS, isHalted, secondsToDay, type ClientState } from "../l1/reader.ts";
 import { ancestorOf } from "../nodes/nodes.ts";
 import { standalone } from "./drafts.ts";
 import type { Duty, State } from "./duty.ts";
+import { encodeCall } from "./encode.ts";
 
 /** L1 blocks in a day. */
 export const DAY_BLOCKS = 7_200n;

@@ -1,8 +1,8 @@
 import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
 import { isHandover } from "../../src/protocol/Header.ts";
-import { encodeAdvance } from "../l1/encode.ts";
 import { PRIORITY, type Draft } from "./drafts.ts";
 import type { ClientDuty, ClientSources, State } from "./duty.ts";
+import { encodeAdvance } from "./encode.ts";
 import type { Installation } from "./install.ts";
 import { nextPost, type Post } from "./nextPost.ts";
 

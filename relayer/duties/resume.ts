@@ -1,10 +1,10 @@
 import { toHex } from "../../src/codec/hex.ts";
 import * as Resume from "../../src/protocol/Resume.ts";
-import { encodeCall, encodeResume, tryEncode } from "../l1/encode.ts";
 import { isHalted, type ClientState } from "../l1/reader.ts";
 import { ancestorOf } from "../nodes/nodes.ts";
 import { standalone, type Draft } from "./drafts.ts";
 import type { Duty } from "./duty.ts";
+import { encodeCall, encodeResume, tryEncode } from "./encode.ts";
 import type { Installation } from "./install.ts";
 
 /** HOUSE-4: a pending resume is applied when its delay is over, if the client still needs one. */

@@ -1,7 +1,7 @@
-import { committeeArguments, encodeCall } from "../l1/encode.ts";
 import { secondsToDay } from "../l1/reader.ts";
 import { standalone, type Draft } from "./drafts.ts";
 import type { Duty } from "./duty.ts";
+import { committeeArguments, encodeCall } from "./encode.ts";
 
 /** HOUSE-2: creates the next committee when the contract allows it: daily, and immediately after a slash. */
 export const rotate: Duty = async ({ newestCommittee }, { policy, contracts, preflight }) => {

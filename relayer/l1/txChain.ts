@@ -1,13 +1,14 @@
 import { z } from "zod";
 
+import { quantity } from "../../src/codec/schemas.ts";
 import { toHash, type Hash } from "../../src/crypto/hash.ts";
 import { agreedValue } from "../../src/l1/rpc/agreement.ts";
 import type { L1Client } from "../../src/l1/rpc/l1Client.ts";
 import type { L1Block } from "../../src/l1/rpc/l1Data.ts";
 import { isL1Unavailable, L1DataError, L1UnavailableError } from "../../src/l1/rpc/l1Errors.ts";
-import { quantity } from "../../src/codec/schemas.ts";
 import type { RpcAnswer } from "../../src/l1/rpc/rpcRequest.ts";
-import { bestOutcome, type Call, type Chain, type Simulation } from "../tx/chain.ts";
+import { bestOutcome } from "../tx/broadcastOutcome.ts";
+import type { Call, Chain, Simulation } from "../tx/chain.ts";
 import type { Market } from "../tx/feePolicy.ts";
 import type { Mined } from "../tx/records.ts";
 import type { ChainStatus, Receipts } from "../tx/sendState.ts";

@@ -1,6 +1,7 @@
 import type { Clock } from "../../src/runtime/clock.ts";
 import type { Logger } from "../../src/runtime/logger.ts";
-import type { BroadcastOutcome, Chain } from "./chain.ts";
+import type { BroadcastOutcome } from "./broadcastOutcome.ts";
+import type { Chain } from "./chain.ts";
 import { isRuledOut, addOutcome, type FeeFeedback } from "./feePolicy.ts";
 import { lastAttempt, type Attempt, type SlotRecord } from "./records.ts";
 import type { BroadcastResult } from "./sendState.ts";

@@ -1,10 +1,7 @@
 import type { Hash } from "../../src/crypto/hash.ts";
-import type { TransactionFault } from "../../src/l1/rpc/rpcErrors.ts";
+import type { BroadcastOutcome } from "./broadcastOutcome.ts";
 import type { Market } from "./feePolicy.ts";
 import type { ChainStatus, Receipts } from "./sendState.ts";
-
-/** The best response from any L1 node to a signed transaction. */
-export type BroadcastOutcome = "accepted" | TransactionFault | "unreached";
 
 /**
  * The result of simulating a call at the newest block. `revertData` is the contract's error in hexadecimal, or 0x if
@@ -35,15 +32,4 @@ export interface Chain {
   /** Sends a signed transaction to every endpoint. Never rejects. */
   broadcast(raw: string): Promise<{ readonly outcome: BroadcastOutcome; readonly messages: readonly string[] }>;
   balance(address: string): Promise<bigint>;
-}
-
-/** Ordered from best to worst. */
-const OUTCOMES: readonly BroadcastOutcome[] = [
-  ...(["accepted", "known", "nonce-used", "fee-too-low", "pool-full"] as const),
-  ...(["fee-too-high", "unfunded", "invalid"] as const),
-];
-
-/** TX-5: returns the best of the endpoints' responses, because one endpoint accepting the transaction is enough. */
-export function bestOutcome(said: readonly (string | undefined)[]): BroadcastOutcome {
-  return OUTCOMES.find((outcome) => said.includes(outcome)) ?? "unreached";
 }

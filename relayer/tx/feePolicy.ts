@@ -1,4 +1,4 @@
-import type { BroadcastOutcome } from "./chain.ts";
+import type { BroadcastOutcome } from "./broadcastOutcome.ts";
 
 /** EIP-1559 fees of one transaction, in wei per gas. */
 export interface Fees {

@@ -1,5 +1,5 @@
 import type { Hash } from "../../src/crypto/hash.ts";
-import type { BroadcastOutcome } from "./chain.ts";
+import type { BroadcastOutcome } from "./broadcastOutcome.ts";
 import type { FeeFeedback } from "./feePolicy.ts";
 import { lastAttempt, type Mined, type SlotRecord } from "./records.ts";
 

@@ -2,8 +2,8 @@ import { isError, toQuantity } from "ethers";
 import * as z from "zod";
 
 import { CALLED_CONTRACTS } from "../../relayer/assemble.ts";
+import { encodeAdvance } from "../../relayer/duties/encode.ts";
 import { errorName } from "../../relayer/l1/contractErrors.ts";
-import { encodeAdvance } from "../../relayer/l1/encode.ts";
 import { contractInterface } from "../../src/l1/contracts.ts";
 import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
 import * as Header from "../../src/protocol/Header.ts";

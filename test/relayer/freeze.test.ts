@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from "vitest";
 
+import { encodeAdvance } from "../../relayer/duties/encode.ts";
 import { findDeepFork, findFork } from "../../relayer/duties/forks.ts";
-import { encodeAdvance } from "../../relayer/l1/encode.ts";
 import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
 import type { Header } from "../../src/protocol/Header.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";

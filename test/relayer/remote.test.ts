@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
 import { checkRemote } from "../../deploy/check.ts";
 import { deployRemote } from "../../deploy/deployment.ts";
-import { encodeFreeze } from "../../relayer/l1/encode.ts";
+import { encodeFreeze } from "../../relayer/duties/encode.ts";
 import { fromHex, toHex } from "../../src/codec/hex.ts";
 import { lightClientAt, type L1LightClient } from "../../src/l1/contracts.ts";
 import { createL1Client } from "../../src/l1/rpc/l1Client.ts";

@@ -1,4 +1,4 @@
-import { encodeFreeze } from "../../../relayer/l1/encode.ts";
+import { encodeFreeze } from "../../../relayer/duties/encode.ts";
 import * as Views from "../../../src/api/views.ts";
 import { createNativeBls } from "../../../src/crypto/blsNative.ts";
 import { lightClientAt } from "../../../src/l1/contracts.ts";

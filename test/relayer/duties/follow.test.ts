@@ -1,21 +1,21 @@
 import { Interface, ZeroAddress } from "ethers";
 import { describe, expect, it, vi } from "vitest";
 
-import { dailyCost } from "../../../relayer/metrics/dailyCost.ts";
 import type { ClientSources, State } from "../../../relayer/duties/duty.ts";
+import { encodeFreeze } from "../../../relayer/duties/encode.ts";
 import { createFollow, isLeftBehind, type FollowSources } from "../../../relayer/duties/follow.ts";
 import { createCopyFreeze } from "../../../relayer/duties/freeze.ts";
 import { Installation } from "../../../relayer/duties/install.ts";
-import { encodeFreeze } from "../../../relayer/l1/encode.ts";
 import { findFreeze } from "../../../relayer/l1/postedFreeze.ts";
+import { dailyCost } from "../../../relayer/metrics/dailyCost.ts";
 import { HISTORY_MAX } from "../../../relayer/tx/outbox.ts";
 import type { SlotRecord } from "../../../relayer/tx/records.ts";
 import { ZERO_HASH } from "../../../src/crypto/hash.ts";
+import { PROOF_LENGTH_MAX } from "../../../src/crypto/merkle.ts";
+import { contractInterface } from "../../../src/l1/contracts.ts";
 import { CommitteeId, Height } from "../../../src/protocol/scalars.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
 import { TestChain } from "../support/chain.ts";
-import { PROOF_LENGTH_MAX } from "../../../src/crypto/merkle.ts";
-import { contractInterface } from "../../../src/l1/contracts.ts";
 
 const DAY = 86_400;
 

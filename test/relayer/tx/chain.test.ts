@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 
-import { bestOutcome } from "../../../relayer/tx/chain.ts";
+import { bestOutcome } from "../../../relayer/tx/broadcastOutcome.ts";
 
 it("TX-5: a broadcast succeeds if any endpoint accepts the transaction", () => {
   expect(bestOutcome(["later", "fee-too-low", "accepted"])).toBe("accepted");

@@ -1,6 +1,7 @@
 import { Transaction } from "ethers";
 
-import { bestOutcome, type BroadcastOutcome, type Simulation } from "../../../relayer/tx/chain.ts";
+import { bestOutcome, type BroadcastOutcome } from "../../../relayer/tx/broadcastOutcome.ts";
+import type { Simulation } from "../../../relayer/tx/chain.ts";
 import type { Market } from "../../../relayer/tx/feePolicy.ts";
 import type { Mined } from "../../../relayer/tx/records.ts";
 import type { ChainStatus } from "../../../relayer/tx/sendState.ts";

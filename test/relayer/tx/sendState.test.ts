@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 
+import type { BroadcastOutcome } from "../../../relayer/tx/broadcastOutcome.ts";
 import type { Mined, SlotRecord } from "../../../relayer/tx/records.ts";
-import type { BroadcastOutcome } from "../../../relayer/tx/chain.ts";
 import {
   needsReceipts,
   nextStep,

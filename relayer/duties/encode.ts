@@ -9,9 +9,8 @@ import type { Path } from "../../src/lightclient/proofs.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import type { Evidence, Message } from "../../src/protocol/Evidence.ts";
 import type * as Header from "../../src/protocol/Header.ts";
-import type { SignerLists } from "../duties/evidence.ts";
-import type { Fork } from "../duties/forks.ts";
 import type { CertifiedResume } from "../nodes/nodes.ts";
+import type { Fork } from "./forks.ts";
 
 export function encodeCall(contract: ContractName, name: string, args: readonly unknown[] = []): string {
   return contractInterface(contract).encodeFunctionData(name, args);
@@ -66,6 +65,13 @@ function statementStruct(message: Message): object {
     number: message.kind === "resume" ? message.committee : message.view,
     blockHash: message.kind === "nullify" ? ZERO_HASH : message.block,
   };
+}
+
+/** 96-byte keys, grouped by what they signed. Those that signed both statements are slashed. */
+export interface SignerLists {
+  readonly both: readonly Uint8Array[];
+  readonly onlyFirst: readonly Uint8Array[];
+  readonly onlySecond: readonly Uint8Array[];
 }
 
 export function encodeSlash({ first, second }: Evidence, { both, onlyFirst, onlySecond }: SignerLists): string {
