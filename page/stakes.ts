@@ -1,6 +1,6 @@
 import type { Gap } from "../src/l1/rpc/pastEvents.ts";
+import type { Terms, Validator } from "../src/l1/staking/stakeData.ts";
 import { isOpen } from "../src/l1/staking/stakeRules.ts";
-import type { Terms, Validator } from "../src/l1/staking/staking.ts";
 import { connection } from "./connection.ts";
 import { useQuery, type Query } from "./store.ts";
 

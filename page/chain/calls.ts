@@ -7,8 +7,7 @@ import {
   type GenuineCode,
 } from "../../src/l1/deployment/genuineContracts.ts";
 import { allowanceOf, approvalOf, permitFor, type Spending } from "../../src/l1/staking/allowance.ts";
-import { SLIPPAGE } from "../../src/l1/staking/stakeRules.ts";
-import { sharesFor } from "../../src/l1/staking/staking.ts";
+import { sharesFor, SLIPPAGE } from "../../src/l1/staking/stakeRules.ts";
 import { sleep, systemClock } from "../../src/runtime/clock.ts";
 import { stakeTableAbi } from "./contracts.ts";
 import type { Session } from "./session.ts";

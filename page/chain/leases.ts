@@ -2,8 +2,7 @@ import { Contract } from "ethers";
 
 import { atOneBlock } from "../../src/l1/rpc/atOneBlock.ts";
 import { DROPPED, readPastEvents, type Gap } from "../../src/l1/rpc/pastEvents.ts";
-import { mapInBatches } from "../../src/l1/rpc/ranges.ts";
-import { numbersFrom } from "../../src/l1/staking/holdings.ts";
+import { mapInBatches, numbersFrom } from "../../src/l1/rpc/ranges.ts";
 import { leasesAbi } from "./contracts.ts";
 import type { Session } from "./session.ts";
 

@@ -1,6 +1,6 @@
 import type { JSX } from "preact";
 
-import type { Terms, Validator } from "../../src/l1/staking/staking.ts";
+import type { Terms, Validator } from "../../src/l1/staking/stakeData.ts";
 import { settle } from "../actions.ts";
 import { date, loss, penalty, span, stakeValue, time } from "../format.ts";
 import { cut, nameOf } from "../stakes.ts";

@@ -1,6 +1,6 @@
 import type { ComponentChildren, JSX } from "preact";
 
-import type { Validator } from "../../src/l1/staking/staking.ts";
+import type { Validator } from "../../src/l1/staking/stakeData.ts";
 import { useMarket, useNames, type Market } from "../stakes.ts";
 import { EmptyState, Crumb, Icon, Loaded } from "./basics.tsx";
 

@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 
-import type { Terms, Validator } from "../../src/l1/staking/staking.ts";
+import type { Terms, Validator } from "../../src/l1/staking/stakeData.ts";
 import { delegate, revokeApproval } from "../actions.ts";
 import { connection } from "../connection.ts";
 import { date, exactly, loss, number, penalty, percent, readAmount, share, span, time, tokens } from "../format.ts";

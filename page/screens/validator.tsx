@@ -1,6 +1,6 @@
 import type { JSX } from "preact";
 
-import type { Validator } from "../../src/l1/staking/staking.ts";
+import type { Validator } from "../../src/l1/staking/stakeData.ts";
 import type { ValidatorEvent } from "../../src/l1/staking/validatorRecord.ts";
 import { connection } from "../connection.ts";
 import { date, penalty, percent, share, span, time, tokens } from "../format.ts";

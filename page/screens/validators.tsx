@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 
-import type { Validator } from "../../src/l1/staking/staking.ts";
+import type { Validator } from "../../src/l1/staking/stakeData.ts";
 import { date, day, loss, number, penalty, percent, share, tokens } from "../format.ts";
 import { EmptyState, Head, Loaded, Source } from "../parts/basics.tsx";
 import { Status } from "../parts/validator.tsx";

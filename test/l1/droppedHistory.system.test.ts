@@ -15,7 +15,7 @@ import { genuineCode } from "../../src/l1/deployment/contractCode.ts";
 import { requireGenuineContracts } from "../../src/l1/deployment/genuineContracts.ts";
 import { HISTORY_REMEDY } from "../../src/l1/rpc/history.ts";
 import { DROPPED } from "../../src/l1/rpc/pastEvents.ts";
-import { TICKETS_MAX } from "../../src/l1/staking/holdings.ts";
+import { TICKETS_MAX } from "../../src/l1/staking/ownedSearch.ts";
 import { highestPenalty } from "../../src/l1/staking/stakeRules.ts";
 import { staking } from "../../src/l1/staking/staking.ts";
 import { systemClock } from "../../src/runtime/clock.ts";

@@ -1,8 +1,9 @@
 import { expect, it } from "vitest";
 
 import { contractInterface } from "../../src/l1/contracts.ts";
+import type { Terms, Validator } from "../../src/l1/staking/stakeData.ts";
 import { dueOf, yieldsOf } from "../../src/l1/staking/stakeRules.ts";
-import { PAID, type Terms, type Validator } from "../../src/l1/staking/staking.ts";
+import { PAID } from "../../src/l1/staking/yields.ts";
 
 const WAD = 10n ** 18n;
 

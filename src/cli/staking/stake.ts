@@ -2,8 +2,8 @@ import type { Command } from "commander";
 import { getAddress } from "ethers";
 
 import { TransactionError } from "../../l1/account.ts";
-import { dueOf, isOpen, SLIPPAGE, type Due } from "../../l1/staking/stakeRules.ts";
-import { sharesFor, type Ticket } from "../../l1/staking/staking.ts";
+import type { Ticket } from "../../l1/staking/stakeData.ts";
+import { dueOf, isOpen, sharesFor, SLIPPAGE, type Due } from "../../l1/staking/stakeRules.ts";
 import { l1Address, OptionError, recipientAddress, tokenAmount, whole } from "../../program/options.ts";
 import { iso, when, type Token } from "../format.ts";
 import { addL1Options, type Account, type AccountOptions, type Readable } from "./connection.ts";

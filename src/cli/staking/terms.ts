@@ -1,5 +1,5 @@
+import type { Terms, Validator } from "../../l1/staking/stakeData.ts";
 import { cut, fullPenaltyFrom, highestPenalty, WAD, type Due } from "../../l1/staking/stakeRules.ts";
-import type { Terms, Validator } from "../../l1/staking/staking.ts";
 import { OptionError } from "../../program/options.ts";
 import { systemClock } from "../../runtime/clock.ts";
 import { span } from "../../runtime/span.ts";

@@ -1,6 +1,8 @@
 import { atOneBlock } from "../../l1/rpc/atOneBlock.ts";
+import type { Terms, Validator } from "../../l1/staking/stakeData.ts";
 import { isOpen, type Yields } from "../../l1/staking/stakeRules.ts";
-import { VALIDATORS_MAX, type Terms, type Validator, type YieldEstimate } from "../../l1/staking/staking.ts";
+import { VALIDATORS_MAX } from "../../l1/staking/validators.ts";
+import type { YieldEstimate } from "../../l1/staking/yields.ts";
 import { OptionError } from "../../program/options.ts";
 import { busy } from "../../program/terminal.ts";
 import { systemClock } from "../../runtime/clock.ts";

@@ -1,11 +1,13 @@
 import { Contract, type Provider } from "ethers";
 
 import { HISTORY_REMEDY } from "../rpc/history.ts";
-import { WAD } from "../staking/stakeRules.ts";
 import type { AddressBook } from "./addressBook.ts";
 import { originOfStakeTable, type CreationCode } from "./creations.ts";
 import { immutablesOf, type DeployedCode, type Immutables } from "./deployedCode.ts";
 import { shortfallOf } from "./solvency.ts";
+
+/** 100% in the contracts' fractions. */
+const FULL_PENALTY = 10n ** 18n;
 
 /** Identifies the contracts that can move stake. It is small enough to build into the page. */
 export interface GenuineCode {
@@ -91,7 +93,7 @@ export async function requireGenuineContracts(
 function impossibleSetting(valueOf: (name: string) => bigint): string | undefined {
   const rules = [
     ["REPORTER_REWARD", valueOf("REPORTER_REWARD") === valueOf("BOND") / 4n],
-    ["LAUNCH_PENALTY", valueOf("LAUNCH_PENALTY") <= WAD],
+    ["LAUNCH_PENALTY", valueOf("LAUNCH_PENALTY") <= FULL_PENALTY],
     ...["UNBONDING", "MIN_SEAT_STAKE", "RAMP_DURATION"].map((name) => [name, valueOf(name) > 0n] as const),
   ] as const;
   const broken = rules.find(([, holds]) => !holds);

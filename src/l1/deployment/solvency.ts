@@ -2,9 +2,9 @@ import { BaseContract, type Provider } from "ethers";
 
 import type { DevelopmentToken, StakeTable } from "../contracts.ts";
 import { atOneBlock } from "../rpc/atOneBlock.ts";
-import { mapInBatches } from "../rpc/ranges.ts";
-import { numbersFrom, readTicketCount } from "../staking/holdings.ts";
+import { mapInBatches, numbersFrom } from "../rpc/ranges.ts";
 import type { AddressBook } from "./addressBook.ts";
+import { readTicketCount } from "./ticketCount.ts";
 
 /** The number of validators that are added up, the oldest first, and how many of them one call reads. */
 const VALIDATORS_MAX = 1_000;

@@ -76,3 +76,8 @@ export async function mapInBatches<T, U>(
   }
   return answers;
 }
+
+/** The whole numbers from `first` to `last`. */
+export function numbersFrom(first: number, last: number): readonly number[] {
+  return Array.from({ length: Math.max(0, last - first + 1) }, (_, index) => first + index);
+}

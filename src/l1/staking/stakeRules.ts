@@ -1,4 +1,4 @@
-import type { Terms, Ticket, Validator } from "./staking.ts";
+import type { Terms, Ticket, Validator } from "./stakeData.ts";
 
 /** Pure staking calculations that mirror `StakeTable`. */
 
@@ -7,6 +7,22 @@ export const WAD = 10n ** 18n;
 export const BASIS_POINTS = 10_000n;
 /** Slippage tolerance as a divisor: the share price may rise by 0.1% before a delegation is mined. */
 export const SLIPPAGE = 1_000n;
+/** Shares that nobody owns, see `StakeTable`. */
+const VIRTUAL_SHARES = 1_000n;
+
+/** Converts basis points to a fraction. */
+export const partOf = (points: bigint): number => Number(points) / Number(BASIS_POINTS);
+
+/** Like `StakeTable.toAssets`. */
+export function worthOf(shares: bigint, assets: bigint, totalShares: bigint): bigint {
+  return (shares * (assets + 1n)) / (totalShares + VIRTUAL_SHARES);
+}
+
+/** The fewest shares that are worth an amount. */
+export function sharesFor(amount: bigint, assets: bigint, totalShares: bigint): bigint {
+  const [product, divisor] = [amount * (totalShares + VIRTUAL_SHARES), assets + 1n];
+  return (product + divisor - 1n) / divisor;
+}
 
 /** Whether a validator accepts delegations. */
 export const isOpen = ({ exitedAtMs, slashedAtMs }: Pick<Validator, "exitedAtMs" | "slashedAtMs">): boolean =>

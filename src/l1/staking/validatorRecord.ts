@@ -3,8 +3,8 @@ import { toBeHex, type Log, type LogDescription } from "ethers";
 import { blockIfKept, DROPPED, readPastEvents, type Gap } from "../rpc/pastEvents.ts";
 import { mapInBatches } from "../rpc/ranges.ts";
 import { readProfile } from "./profile.ts";
-import { BASIS_POINTS } from "./stakeRules.ts";
-import type { StakeSource } from "./staking.ts";
+import { partOf } from "./stakeRules.ts";
+import type { StakeSource } from "./stakeSource.ts";
 
 export interface ValidatorRecord {
   /** The newest first. */
@@ -66,9 +66,6 @@ export async function readRecord(source: StakeSource, id: number, blockTag: numb
   });
   return { events, gap: gap ?? (fitsState && !blocks.includes(undefined) ? undefined : DROPPED) };
 }
-
-/** Converts basis points to a fraction. */
-export const partOf = (points: bigint): number => Number(points) / Number(BASIS_POINTS);
 
 function deedOf({ name, args }: LogDescription, atMs: number): ValidatorEvent | [] {
   const valueOf = (argument: string): bigint => BigInt(String(args.getValue(argument)));
