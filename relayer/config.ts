@@ -1,3 +1,4 @@
+import { hexPattern } from "../src/codec/schemas.ts";
 import {
   FieldError,
   readConfig,
@@ -6,9 +7,20 @@ import {
   type Sources,
   type Values,
 } from "../src/config/configTable.ts";
-import { flag, httpUrl, httpUrls, integer, oneOf, optional, port, text } from "../src/config/fieldParsers.ts";
+import {
+  flag,
+  httpUrl,
+  httpUrls,
+  integer,
+  oneOf,
+  optional,
+  port,
+  text,
+  webSocketUrls,
+} from "../src/config/fieldParsers.ts";
 import { ENDPOINTS_MAX } from "../src/l1/rpc/endpoints.ts";
 import type { FinalityRule } from "../src/l1/rpc/l1Client.ts";
+import { L1_SNAPSHOT_FIELD } from "../src/program/sharedSettings.ts";
 import { parseSentinelUrl } from "./backends/redisUrl.ts";
 
 const GWEI = 1_000_000_000n;
@@ -20,7 +32,7 @@ function gwei(value: string): bigint {
 }
 
 function address(value: string): `0x${string}` {
-  if (!/^0x[0-9a-fA-F]{40}$/.test(value)) throw new FieldError("expected a 20-byte 0x address");
+  if (!hexPattern({ bytes: 20 }).test(value)) throw new FieldError("expected a 20-byte 0x address");
   return `0x${value.slice(2).toLowerCase()}`;
 }
 
@@ -39,15 +51,6 @@ function redisUrl(value: string): string {
   throw new FieldError(
     "expected redis://user:password@host:port or redis+sentinel://user:password@host:port,host:port/master; rediss for TLS",
   );
-}
-
-function webSocketUrls(maxCount: number): (value: string) => readonly string[] {
-  return (value) => {
-    const urls = value.split(",").map((part) => part.trim());
-    if (urls.length > maxCount) throw new FieldError(`expected at most ${String(maxCount)} addresses`);
-    if (urls.every((url) => /^wss?:\/\//.test(url) && URL.canParse(url))) return urls;
-    throw new FieldError("expected ws or wss addresses, separated by commas");
-  };
 }
 
 const seconds = integer(0, 10_000_000);
@@ -108,13 +111,7 @@ export const TABLE = {
     parse: milliseconds,
     default: "10000",
   },
-  l1Snapshot: {
-    env: "CREMA_L1_SNAPSHOT",
-    description:
-      "snapshot of the contracts' events (crema l1-snapshot create), for L1 endpoints that have dropped old logs",
-    parse: optional(text()),
-    default: "",
-  },
+  l1Snapshot: L1_SNAPSHOT_FIELD,
   addressBook: {
     env: "CREMA_ADDRESS_BOOK",
     description: "JSON file with the contract addresses",

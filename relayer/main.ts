@@ -1,4 +1,6 @@
 import { useCompileCache } from "../src/runtime/compileCache.ts";
 
 useCompileCache();
-await import("./program.ts");
+const { runProgram } = await import("../src/program/runProgram.ts");
+const { createRelayerCommand, RELAYER_FAILURES } = await import("./program.ts");
+await runProgram(createRelayerCommand(), RELAYER_FAILURES);

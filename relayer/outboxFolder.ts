@@ -3,6 +3,7 @@ import { dirname } from "node:path";
 
 import { sleep, type Clock } from "../src/runtime/clock.ts";
 import { messageOf } from "../src/runtime/errors.ts";
+import { ExpectedError } from "../src/runtime/exitCode.ts";
 import type { Logger } from "../src/runtime/logger.ts";
 import type { Unlock } from "../src/storage/fileSystem.ts";
 import { FolderInUseError, lockFolder } from "./backends/folderLock.ts";
@@ -21,7 +22,7 @@ export interface OutboxFolderOptions {
 }
 
 /** The outbox cannot be used at the moment, but is not known to be damaged. */
-export class OutboxUnavailableError extends Error {
+export class OutboxUnavailableError extends ExpectedError {
   override readonly name = "OutboxUnavailableError";
 }
 

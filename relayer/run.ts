@@ -4,6 +4,7 @@ import { ConfigError } from "../src/config/configTable.ts";
 import { checkContracts } from "../src/l1/deployment/contractCheck.ts";
 import { systemClock } from "../src/runtime/clock.ts";
 import { codeOf, messageOf } from "../src/runtime/errors.ts";
+import { needsOperator } from "../src/runtime/exitCode.ts";
 import type { Logger } from "../src/runtime/logger.ts";
 import { systemRandom } from "../src/runtime/random.ts";
 import { combineRelayers } from "./allChains.ts";
@@ -11,7 +12,6 @@ import { addRemotes, createPorts, type Ports, type RemotePart } from "./assemble
 import { openBackend } from "./backends/open.ts";
 import { pathPrefixOf, warningsAbout, type RelayerConfig } from "./config.ts";
 import { dryRun } from "./dryRun.ts";
-import { isLasting } from "./exitCode.ts";
 import { readAdminToken, readDashboardPassword, restoreAdminToken } from "./http/secrets.ts";
 import { startHttp, type HttpOptions } from "./http/server.ts";
 import { measuredSigner } from "./keys/measuredSigner.ts";
@@ -93,7 +93,7 @@ export async function startRelayers(config: RelayerConfig, path: string, logger:
       logger.error("the relayer for another chain has stopped", { chain, error });
       readiness.fail(`chain ${chain}: its relayer has stopped`, error);
       // If a restart cannot help that chain, the others are still served.
-      if (!isLasting(error)) reject(error);
+      if (!needsOperator(error)) reject(error);
     });
   }
   const fields = { queue: backend.kind, address, http: http.url };

@@ -1,6 +1,8 @@
 import type { Job, JobsOptions, Queue, Worker, WorkerOptions } from "bullmq";
 import type { Redis } from "ioredis";
 
+import { ExpectedError, SetupError } from "../../src/runtime/exitCode.ts";
+
 export type BackendKind = "redis" | "private-redis" | "pglite";
 
 /** The subset of BullMQ's `Queue` that the relayer uses. The full queue and worker types depend on the backend. */
@@ -30,11 +32,11 @@ export interface QueueBackend {
 }
 
 /** The chosen backend cannot be used. The message says what to install or set. */
-export class BackendError extends Error {
+export class BackendError extends SetupError {
   override readonly name = "BackendError";
 }
 
 /** The backend is unreachable or temporarily cannot accept jobs. */
-export class BackendUnavailableError extends Error {
+export class BackendUnavailableError extends ExpectedError {
   override readonly name = "BackendUnavailableError";
 }

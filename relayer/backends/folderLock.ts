@@ -1,8 +1,9 @@
+import { ExpectedError } from "../../src/runtime/exitCode.ts";
 import { FileSystemError, type Unlock } from "../../src/storage/fileSystem.ts";
 import { lockPath } from "../../src/storage/lock.ts";
 
 /** Another process still uses the folder. */
-export class FolderInUseError extends Error {
+export class FolderInUseError extends ExpectedError {
   override readonly name = "FolderInUseError";
 }
 

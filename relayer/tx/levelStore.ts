@@ -1,8 +1,9 @@
+import { SetupError } from "../../src/runtime/exitCode.ts";
 import { openLevelDb } from "../../src/storage/levelDb.ts";
 import type { OutboxStore } from "./outbox.ts";
 
 /** Another process uses the same key. */
-export class KeyInUseError extends Error {
+export class KeyInUseError extends SetupError {
   override readonly name = "KeyInUseError";
 }
 

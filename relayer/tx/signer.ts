@@ -1,3 +1,5 @@
+import { ExpectedError, SetupError } from "../../src/runtime/exitCode.ts";
+
 /** An unsigned EIP-1559 transaction. */
 export interface UnsignedTransaction {
   readonly chainId: bigint;
@@ -19,11 +21,11 @@ export interface Signer {
 }
 
 /** The key cannot be used, or a remote signer refused or returned something wrong. Never contains key material. */
-export class KeyError extends Error {
+export class KeyError extends SetupError {
   override readonly name = "KeyError";
 }
 
 /** A remote signer is unreachable or temporarily unable to sign. The same request may succeed later. */
-export class SignerUnavailableError extends Error {
+export class SignerUnavailableError extends ExpectedError {
   override readonly name = "SignerUnavailableError";
 }

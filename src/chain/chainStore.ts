@@ -6,6 +6,7 @@ import * as History from "../protocol/History.ts";
 import { GENESIS_HEIGHT, Height, Epoch, type CommitteeId, type View } from "../protocol/scalars.ts";
 import type { VoteKind } from "../protocol/Vote.ts";
 import { expectPresent } from "../runtime/assert.ts";
+import { SetupError } from "../runtime/exitCode.ts";
 import { keepNewest } from "../runtime/keepNewest.ts";
 import { BATCH_OPERATIONS_MAX, put, type Operation, type Store } from "../storage/store.ts";
 import * as Keys from "./chainKeys.ts";
@@ -33,7 +34,7 @@ export const CANDIDATES_MAX = 65_536;
 const CHECKED_BLOCKS = 1024n;
 
 /** GENESIS-2: the data directory belongs to another chain, so its votes must not be used in this one. */
-export class OtherChainError extends Error {
+export class OtherChainError extends SetupError {
   override readonly name = "OtherChainError";
 
   constructor(stored: Hash, expected: Hash) {

@@ -1,6 +1,7 @@
 import type { Command } from "commander";
 
 import { requestHealth, requestWarnings, askForMembers, type HealthAtHeight } from "../node/adminSocket.ts";
+import { setExitCode } from "../program/exit.ts";
 import { addJsonOption, report, table, type ReportOptions } from "./report.ts";
 
 /** The problem should go away by itself. */
@@ -24,8 +25,8 @@ export function addHealth(program: Command): void {
         text: describeHealth(health, warnings),
         value: { isReady, ...health, ...(warnings.length > 0 && { warnings }) },
       });
-      if (needsOperator) process.exitCode = EXIT_NEEDS_OPERATOR;
-      else if (!isReady && options.live !== true) process.exitCode = EXIT_NOT_READY;
+      if (needsOperator) setExitCode(EXIT_NEEDS_OPERATOR);
+      else if (!isReady && options.live !== true) setExitCode(EXIT_NOT_READY);
     });
 }
 

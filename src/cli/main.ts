@@ -2,10 +2,6 @@
 import { useCompileCache } from "../runtime/compileCache.ts";
 
 useCompileCache();
-const { reportFailure } = await import("../program/failure.ts");
-try {
-  const { createProgram } = await import("./program.ts");
-  await createProgram().parseAsync();
-} catch (error) {
-  reportFailure(error);
-}
+const { runProgram } = await import("../program/runProgram.ts");
+const { createProgram } = await import("./program.ts");
+await runProgram(createProgram());

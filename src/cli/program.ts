@@ -1,7 +1,5 @@
 import { Command } from "commander";
 
-import { EXIT_CONFIG } from "../config/configTable.ts";
-import { print } from "../program/terminal.ts";
 import { addChecks } from "./check.ts";
 import { addExamples } from "./examples.ts";
 import { addHealth, addMembers } from "./health.ts";
@@ -12,7 +10,6 @@ import { addMarketMaker } from "./marketMaker.ts";
 import { addOpOrder, addOpTags } from "./opOrder.ts";
 import { addOpSidecar } from "./opSidecar.ts";
 import { addOpSigner } from "./opSigner.ts";
-import { toJson } from "./report.ts";
 import { addResume } from "./resume.ts";
 import { addRun } from "./run.ts";
 import { addSigner } from "./signer.ts";
@@ -26,13 +23,7 @@ import { addStatus } from "./status.ts";
 export function createProgram(): Command {
   const program = new Command("crema")
     .description("decentralized confirmation and sequencing layer for Ethereum L2 chains")
-    .showHelpAfterError("--help shows all options")
-    // With this exit code, a service manager does not restart a service that has a mistyped option.
-    .exitOverride(({ exitCode, message }) => {
-      if (exitCode === 0) process.exit(0);
-      if (process.argv.includes("--json")) print(toJson({ error: { type: "UsageError", message } }));
-      process.exit(EXIT_CONFIG);
-    });
+    .showHelpAfterError("--help shows all options");
 
   const groups = {
     "Validators:": [

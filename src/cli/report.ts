@@ -1,5 +1,6 @@
 import type { Command } from "commander";
 
+import { toJson } from "../codec/json.ts";
 import { print } from "../program/terminal.ts";
 
 /** Narrower columns are harder to read than long lines. */
@@ -22,11 +23,6 @@ export function addJsonOption(command: Command): Command {
 
 export function report(options: ReportOptions, { text, value }: Report): void {
   print(options.json === true ? toJson(value) : text);
-}
-
-/** Large integers become strings, because JSON numbers would lose digits. */
-export function toJson(value: unknown): string {
-  return JSON.stringify(value, (_name, part: unknown) => (typeof part === "bigint" ? part.toString() : part));
 }
 
 /** Formats names and values in two columns. */

@@ -2,11 +2,10 @@ import { isBuiltin } from "node:module";
 
 import type { Command } from "commander";
 
-import { createNode } from "../node/createNode.ts";
 import { NODE_FIELDS, readNodeConfig } from "../node/nodeConfig.ts";
 import { addSettings, sourcesOf } from "../program/options.ts";
-import { runNode } from "../program/service.ts";
 import { ConfigError } from "../runtime/configError.ts";
+import { runNode } from "./runNode.ts";
 
 /** `crema run` and `crema observer run`. */
 export function addRun(program: Command): void {
@@ -22,7 +21,6 @@ function addNode(command: Command, role: "validator" | "observer"): void {
         `a node requires Node.js 22.13 or newer for its database, but this is ${process.versions.node}`,
       ]);
     }
-    const config = readNodeConfig(sourcesOf(options));
-    await runNode(config.logLevel, (ports) => createNode(config, role, ports));
+    await runNode(readNodeConfig(sourcesOf(options)), role);
   });
 }

@@ -39,9 +39,6 @@ export class FieldError extends Error {
   override readonly name = "FieldError";
 }
 
-/** The exit code for an invalid configuration. A service manager must not restart the program after this code. */
-export const EXIT_CONFIG = 2;
-
 export { ConfigError };
 
 export interface Sources {

@@ -43,12 +43,22 @@ export function oneOf<const T extends string>(choices: readonly T[]): (value: st
   };
 }
 
+/** Returns whether `value` is a URL with this scheme, with or without TLS. */
+export function isUrl(value: string, scheme: "http" | "ws"): boolean {
+  return URL.canParse(value) && [`${scheme}:`, `${scheme}s:`].includes(new URL(value).protocol);
+}
+
+function splitUrls(value: string, maxCount: number): readonly string[] {
+  const urls = value.split(",").map((part) => part.trim());
+  if (urls.length > maxCount) throw new FieldError(`expected at most ${maxCount} addresses`);
+  return urls;
+}
+
 export function httpUrls(maxCount: number): (value: string) => readonly string[] {
   return (value) => {
-    const urls = value.split(",").map((part) => part.trim());
-    if (urls.length > maxCount) throw new FieldError(`expected at most ${String(maxCount)} addresses`);
+    const urls = splitUrls(value, maxCount);
     // A URL may contain secrets, so the error mentions only its position in the list.
-    const wrong = urls.findIndex((url) => !/^https?:\/\//i.test(url) || !URL.canParse(url));
+    const wrong = urls.findIndex((url) => !isUrl(url, "http"));
     if (wrong === -1) return urls;
     const which = urls.length === 1 ? "" : `; entry ${String(wrong + 1)} of ${String(urls.length)} is invalid`;
     throw new FieldError(`expected an address such as https://l1.example:8545${which}`);
@@ -59,6 +69,14 @@ export function httpUrl(value: string): string {
   const [url] = httpUrls(1)(value);
   if (url !== undefined) return url;
   throw new FieldError("expected an address that begins with http:// or https://");
+}
+
+export function webSocketUrls(maxCount: number): (value: string) => readonly string[] {
+  return (value) => {
+    const urls = splitUrls(value, maxCount);
+    if (urls.every((url) => isUrl(url, "ws"))) return urls;
+    throw new FieldError("expected ws or wss addresses, separated by commas");
+  };
 }
 
 /** An IP address, or a network such as 10.0.0.0/8. */

@@ -1,7 +1,8 @@
 import { Command, Option } from "commander";
 
-import { reportFailure } from "../program/failure.ts";
 import { OptionError, whole } from "../program/options.ts";
+import { runProgram } from "../program/runProgram.ts";
+import { EXIT_FAILURE } from "../runtime/exitCode.ts";
 import { findBinaries } from "./opStack/binaries.ts";
 import { BLOCKS_MAX, L1_FORKS, VALIDATORS_MAX, VALIDATORS_MIN, type L1Fork } from "./options.ts";
 import { runLocalNetwork } from "./run.ts";
@@ -99,8 +100,4 @@ const program = new Command("npm start --")
     process.exit(outcome.exitCode);
   });
 
-try {
-  await program.parseAsync();
-} catch (error) {
-  reportFailure(error);
-}
+await runProgram(program, { usageExitCode: EXIT_FAILURE });

@@ -1,7 +1,6 @@
 import type { Hex } from "../codec/hex.ts";
 import { keccakHash, type Hash } from "../crypto/hash.ts";
 import type { Confirmation } from "../lightclient/confirmation.ts";
-import { staleCrema } from "../program/problems.ts";
 import * as HandoverIndex from "../protocol/HandoverIndex.ts";
 import { Height } from "../protocol/scalars.ts";
 import { expectPresent } from "../runtime/assert.ts";
@@ -12,6 +11,7 @@ import type { Logger } from "../runtime/logger.ts";
 import type { Random } from "../runtime/random.ts";
 import { withoutRepeats } from "../runtime/withoutRepeats.ts";
 import type { Client } from "../sdk/client.ts";
+import { staleCrema } from "../sdk/service/cremaProblems.ts";
 import { describeRefusal, HANDOVER_MS_MAX, swapId, type LegState, type Swap } from "../sdk/swaps/contract.ts";
 import { EpochReader, NO_SIGNER } from "../sdk/swaps/epochReader.ts";
 import { lastHandoverBefore, proveClosed, provePublished, type SwapOutcome } from "../sdk/swaps/outcome.ts";

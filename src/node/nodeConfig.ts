@@ -12,6 +12,7 @@ import {
   text,
 } from "../config/fieldParsers.ts";
 import { ENDPOINTS_MAX } from "../l1/rpc/endpoints.ts";
+import { L1_SNAPSHOT_FIELD } from "../program/sharedSettings.ts";
 
 const GATEWAYS_MAX = 32;
 const PROXIES_MAX = 32;
@@ -51,13 +52,7 @@ export const NODE_FIELDS = {
     parse: integer(50, 600_000),
     default: "6000",
   },
-  l1Snapshot: {
-    env: "CREMA_L1_SNAPSHOT",
-    description:
-      "snapshot of the contracts' events (crema l1-snapshot create), for L1 endpoints that have dropped old logs",
-    parse: optional(text()),
-    default: "",
-  },
+  l1Snapshot: L1_SNAPSHOT_FIELD,
   keyDir: {
     env: "CREMA_KEY_DIR",
     description: "directory of a validator's keys and signing record (crema keygen); not needed for an observer",

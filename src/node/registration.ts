@@ -5,6 +5,7 @@ import { keyHash, PUBLIC_KEY_BYTES, type Bls } from "../crypto/bls.ts";
 import { NetworkFieldError, signNetworkField, verifyNetworkField } from "../network/networkField.ts";
 import * as Registration from "../protocol/Registration.ts";
 import { expectPresent } from "../runtime/assert.ts";
+import { SetupError } from "../runtime/exitCode.ts";
 import type { ValidatorKeys } from "../signer/validatorKeys.ts";
 
 const FORMAT = "crema-registration-1";
@@ -59,7 +60,7 @@ export function signRegistration(bls: Bls, request: RegistrationRequest): Regist
 }
 
 /** A registration file that cannot be used. */
-export class RegistrationFileError extends Error {
+export class RegistrationFileError extends SetupError {
   override readonly name = "RegistrationFileError";
 }
 

@@ -4,6 +4,7 @@ import { promisify } from "node:util";
 
 import { z } from "zod";
 
+import { SetupError } from "../runtime/exitCode.ts";
 import type { Random } from "../runtime/random.ts";
 import type { FileSystem } from "../storage/fileSystem.ts";
 import { readSecretFile, SecretFileError } from "./secretFile.ts";
@@ -32,7 +33,7 @@ export const PASSWORD_BYTES_MAX = 1024;
 export type KeystoreFault =
   "missing" | "exists" | "permissions" | "unreadable" | "malformed" | "unsupported" | "password";
 
-export class KeystoreError extends Error {
+export class KeystoreError extends SetupError {
   override readonly name = "KeystoreError";
   readonly fault: KeystoreFault;
   readonly path: string;

@@ -1,44 +1,53 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
 
-import { flagName, type Sources, type Table } from "../config/configTable.ts";
+import { FieldError, flagName, type Sources, type Table } from "../config/configTable.ts";
+import * as fields from "../config/fieldParsers.ts";
 import { checksumOf } from "../crypto/checksum.ts";
+import { SetupError } from "../runtime/exitCode.ts";
 
-/** Adds one option per setting of a table, and `--config` for the file. */
-export function addSettings(command: Command, table: Table): Command {
+/** Adds one option per setting of a table, and `--config` for the file. The settings in `withoutFlag` get none. */
+export function addSettings(command: Command, table: Table, withoutFlag: readonly string[] = []): Command {
   command.option("--config <file>", "YAML or JSON file with settings by name");
   for (const [name, field] of Object.entries(table)) {
+    if (withoutFlag.includes(name)) continue;
     const fallback = field.default === undefined || field.default === "" ? "" : ` (default ${field.default})`;
     command.option(`--${flagName(name)} <value>`, `${field.description} [${field.env}]${fallback}`);
   }
   return command;
 }
 
+/** The options of a command with settings. Those that take no value are booleans. */
+export type Flags = Readonly<Record<string, string | boolean | undefined>>;
+
 /** Collects a command's configuration sources: flags, environment and file. */
-export function sourcesOf(options: Readonly<Record<string, string | undefined>>): Sources {
-  const { config, ...flags } = options;
+export function sourcesOf(options: Flags): Sources {
+  const texts = Object.entries(options).filter((entry): entry is [string, string] => typeof entry[1] === "string");
+  const { config, ...flags } = Object.fromEntries(texts);
   return { flags, env: process.env, ...(config === undefined ? {} : { file: config }) };
 }
 
 /** The options contradict each other, or the state of L1. */
-export class OptionError extends Error {
+export class OptionError extends SetupError {
   override readonly name = "OptionError";
 }
 
-/** Parses a whole number of any size. */
-export function wholeNumber(text: string): bigint {
-  if (!/^\d{1,78}$/.test(text)) throw new InvalidArgumentError("expected a whole number");
-  return BigInt(text);
+/** Lets commander use the parser of a setting, so that an option and a setting accept the same text. */
+function asOption<T>(parse: (text: string) => T): (text: string) => T {
+  return (text) => {
+    try {
+      return parse(text);
+    } catch (error) {
+      throw error instanceof FieldError ? new InvalidArgumentError(error.message) : error;
+    }
+  };
 }
+
+/** Parses a whole number of any size. */
+export const wholeNumber = asOption(fields.wholeNumber);
 
 /** Returns a parser for whole numbers from `min` to `max`. */
 export function whole(min: number, max: number): (text: string) => number {
-  return (text) => {
-    const value = /^\d{1,9}$/.test(text) ? Number(text) : Number.NaN;
-    if (!(value >= min && value <= max)) {
-      throw new InvalidArgumentError(`expected a whole number from ${String(min)} to ${String(max)}`);
-    }
-    return value;
-  };
+  return asOption(fields.integer(min, max));
 }
 
 /** Creates an option with a bigint default, which commander cannot print by itself. */
@@ -48,7 +57,7 @@ export function countOption(flags: string, description: string, fallback: bigint
 
 /** Parses an endpoint URL. */
 export function httpUrl(text: string): string {
-  if (URL.canParse(text) && /^https?:$/.test(new URL(text).protocol)) return text;
+  if (fields.isUrl(text, "http")) return text;
   throw new InvalidArgumentError("expected a URL that starts with http:// or https://");
 }
 

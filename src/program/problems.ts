@@ -10,9 +10,6 @@ export const PROBE_MS = 5_000;
 export const GRACE_MS = 5_000;
 const REASON_LENGTH_MAX = 500;
 
-/** The name that every program gives to Crema's nodes. */
-export const READING_CREMA = "reading from Crema's nodes";
-
 interface Failure {
   readonly reason: string;
   readonly sinceMs: number;
@@ -109,11 +106,4 @@ function failing(part: string): string {
 /** The status of a program that has these problems. */
 export function describeProblems(problems: readonly string[]): string {
   return `Not ready, because ${problems.join("; ")}.`;
-}
-
-/** Says what is wrong if the newest block that a reader at the tip of Crema has seen is older than `ageMsMax`. */
-export function staleCrema(ageMs: number, ageMsMax: number): readonly string[] {
-  if (ageMs <= ageMsMax) return [];
-  const age = `Crema's newest block is ${String(Math.round(ageMs / 1_000))} seconds old`;
-  return [`${age}: Crema has stalled, its nodes are behind, or this machine's clock is wrong`];
 }

@@ -1,6 +1,7 @@
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 
 import { codeOf, isPathError, messageOf } from "../runtime/errors.ts";
+import { SetupError } from "../runtime/exitCode.ts";
 import type { Logger } from "../runtime/logger.ts";
 
 export const SECRET_FILE_BYTES_MAX = 1024 * 1024;
@@ -11,7 +12,7 @@ const FOREIGN_MODE_BITS = 0o077;
 export type SecretFileFault = "missing" | "unreadable" | "permissions" | "too-long";
 
 /** A secret file cannot be used until the operator does something about it. Never contains the secret. */
-export class SecretFileError extends Error {
+export class SecretFileError extends SetupError {
   override readonly name = "SecretFileError";
   readonly fault: SecretFileFault;
   readonly path: string;

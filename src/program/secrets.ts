@@ -1,8 +1,6 @@
 import { fromHex, isHex } from "../codec/hex.ts";
 import { ConfigError } from "../config/configTable.ts";
-import type { NamespaceId } from "../protocol/scalars.ts";
 import type { Logger } from "../runtime/logger.ts";
-import { leaseWithKey, type ClientLease } from "../sdk/transactions/lease.ts";
 import { readSecretFile, SecretFileError } from "./secretFile.ts";
 
 const SECRET_BYTES = 32;
@@ -36,14 +34,4 @@ function parseSecret(content: string, path: string, setting: string): Uint8Array
   const bytes = isHex(hex) ? fromHex(hex) : new Uint8Array(0);
   if (bytes.length !== SECRET_BYTES) throw new ConfigError([`${setting} must hold 32 bytes in hexadecimal: ${path}`]);
   return bytes;
-}
-
-/** Loads the key of the configured lease, if any. The namespace may be known only later. */
-export function readLeases(
-  { leaseId, leaseKeyFile }: { readonly leaseId: bigint | null; readonly leaseKeyFile: string | null },
-  logger: Logger,
-): (namespace: NamespaceId) => readonly ClientLease[] {
-  if (leaseId === null || leaseKeyFile === null) return () => [];
-  const key = readKey(leaseKeyFile, "leaseKeyFile", logger);
-  return (namespace) => [leaseWithKey(leaseId, namespace, key)];
 }

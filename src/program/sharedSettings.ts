@@ -1,5 +1,14 @@
-import type { Relation, Table, Values } from "../config/configTable.ts";
+import type { Field, Relation, Table, Values } from "../config/configTable.ts";
 import { oneOf, optional, text, wholeNumber } from "../config/fieldParsers.ts";
+
+/** For the programs that follow the contracts' events. */
+export const L1_SNAPSHOT_FIELD = {
+  env: "CREMA_L1_SNAPSHOT",
+  description:
+    "snapshot of the contracts' events (crema l1-snapshot create), for L1 endpoints that have dropped old logs",
+  parse: optional(text()),
+  default: "",
+} as const satisfies Field<string | null>;
 
 /** Settings of every program that writes to a chain's namespace. */
 export const SHARED_FIELDS = {

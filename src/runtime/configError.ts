@@ -1,5 +1,7 @@
+import { SetupError } from "./exitCode.ts";
+
 /** The configuration is invalid. Each problem is a sentence that names the setting and where it was set. */
-export class ConfigError extends Error {
+export class ConfigError extends SetupError {
   override readonly name = "ConfigError";
   readonly problems: readonly string[];
 

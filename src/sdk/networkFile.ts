@@ -4,6 +4,7 @@ import * as z from "zod";
 
 import { createNativeBls } from "../crypto/blsNative.ts";
 import { addressBookIn, type AddressBook } from "../l1/deployment/addressBook.ts";
+import { SetupError } from "../runtime/exitCode.ts";
 import type { Client } from "./client.ts";
 import { clientFromNetwork, type NetworkClientOptions } from "./network.ts";
 
@@ -25,7 +26,7 @@ export interface NetworkFile extends AddressBook {
   readonly epochLength: number;
 }
 
-export class NetworkFileError extends Error {
+export class NetworkFileError extends SetupError {
   override readonly name = "NetworkFileError";
 }
 

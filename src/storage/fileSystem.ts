@@ -1,8 +1,9 @@
 import { codeOf, messageOf } from "../runtime/errors.ts";
+import { ExpectedError } from "../runtime/exitCode.ts";
 
 export type FileFault = "missing" | "exists" | "locked" | "no-space" | "denied" | "other";
 
-export class FileSystemError extends Error {
+export class FileSystemError extends ExpectedError {
   override readonly name = "FileSystemError";
   readonly fault: FileFault;
   readonly path: string;

@@ -4,9 +4,9 @@ import { OtherChainError } from "../../src/chain/chainStore.ts";
 import { ZERO_HASH } from "../../src/crypto/hash.ts";
 import { AddressBookError } from "../../src/l1/deployment/addressBook.ts";
 import { configured } from "../../src/node/identity.ts";
-import { exitCodeOf } from "../../src/program/failure.ts";
 import { SecretFileError } from "../../src/program/secretFile.ts";
 import { ConfigError } from "../../src/runtime/configError.ts";
+import { exitCodeOf } from "../../src/runtime/exitCode.ts";
 import { FileSystemError } from "../../src/storage/fileSystem.ts";
 import { ProtectionRecordError } from "../../src/storage/recordFiles.ts";
 

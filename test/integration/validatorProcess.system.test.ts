@@ -11,8 +11,8 @@ import { freePorts } from "../../src/localnet/ports.ts";
 import { ROOT } from "../../src/localnet/tools.ts";
 import { createNode } from "../../src/node/createNode.ts";
 import { readNodeConfig } from "../../src/node/nodeConfig.ts";
-import { isConfiguration } from "../../src/program/failure.ts";
 import { sleep, systemClock } from "../../src/runtime/clock.ts";
+import { needsOperator } from "../../src/runtime/exitCode.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
 import { systemRandom } from "../../src/runtime/random.ts";
 import { createValidatorKeys, TRANSPORT_KEY_NAME } from "../../src/signer/validatorKeys.ts";
@@ -232,7 +232,7 @@ describe("a validator refuses to start and names the invalid setting", () => {
     const error: unknown = await start().catch((reason: unknown) => reason);
     expect(String(error)).toContain(message);
     // systemd does not restart a process that exits with this code.
-    expect(isConfiguration(error)).toBe(true);
+    expect(needsOperator(error)).toBe(true);
   }
 
   it.each([

@@ -31,8 +31,8 @@ import { freePorts } from "../../src/localnet/ports.ts";
 import { createProcesses, describeExit, type Managed, type Processes } from "../../src/localnet/processes.ts";
 import { createStakers } from "../../src/localnet/stakers.ts";
 import { ROOT } from "../../src/localnet/tools.ts";
-import { reportFailure } from "../../src/program/failure.ts";
 import { whole } from "../../src/program/options.ts";
+import { runProgram } from "../../src/program/runProgram.ts";
 import * as Registration from "../../src/protocol/Registration.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import { sleep, systemClock } from "../../src/runtime/clock.ts";
@@ -174,7 +174,7 @@ async function run({ geth, l1Fork, keys }: Options, processes: Processes, layout
   };
 }
 
-await new Command("npm run test:committee --")
+const command = new Command("npm run test:committee --")
   .description("has the relayer install a committee of new keys on geth, and prints the result as JSON")
   .requiredOption("--geth <path>", "the geth binary")
   .addOption(new Option("--l1-fork <name>", "the fork that geth runs").choices(L1_FORKS).default("amsterdam"))
@@ -185,6 +185,5 @@ await new Command("npm run test:committee --")
     const report = await run(options, processes, layout).finally(() => processes.stopAll());
     rmSync(layout.dataDir, { recursive: true, force: true });
     process.stdout.write(`${JSON.stringify(report)}\n`);
-  })
-  .parseAsync()
-  .catch(reportFailure);
+  });
+await runProgram(command);

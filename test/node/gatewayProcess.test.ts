@@ -10,9 +10,9 @@ import {
   REBUILDS_MAX,
   STABLE_MS,
 } from "../../src/node/gatewayProcess.ts";
-import { isConfiguration } from "../../src/program/failure.ts";
 import { Height } from "../../src/protocol/scalars.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
+import { needsOperator } from "../../src/runtime/exitCode.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
 import { manualClock } from "../support/manualClock.ts";
 
@@ -140,7 +140,7 @@ describe("GATE-1: a node knows why its gateway does not work", () => {
   it("a port that stays taken at the start is a configuration error, and closing leaves no timer", async () => {
     const { clock, gateway, started, run } = supervised();
     await run().host.notListening("the port is in use");
-    expect(isConfiguration(await started.catch((error: unknown) => error))).toBe(true);
+    expect(needsOperator(await started.catch((error: unknown) => error))).toBe(true);
     await gateway.close();
     expect(clock.timers()).toBe(0);
   });

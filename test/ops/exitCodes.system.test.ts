@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
-import { EXIT_CONFIG } from "../../src/config/configTable.ts";
+import { EXIT_CONFIG } from "../../src/runtime/exitCode.ts";
 import { provideDatabase, temporaryFolder } from "../relayer/support/backends.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));

@@ -1,8 +1,9 @@
 import { describe, expect, it } from "vitest";
 
-import { describeFailure } from "../../relayer/exitCode.ts";
 import { KeyError } from "../../relayer/tx/signer.ts";
 import { AddressBookError } from "../../src/l1/deployment/addressBook.ts";
+import { describeWithStack } from "../../src/program/failure.ts";
+import { exitCodeOf } from "../../src/runtime/exitCode.ts";
 
 describe("OPS-7: exit code 2 is only for what a restart cannot cure", () => {
   it.each<readonly [number, Error]>([
@@ -11,6 +12,6 @@ describe("OPS-7: exit code 2 is only for what a restart cannot cure", () => {
     [1, new KeyError("key.json cannot be opened: ENOMEM: not enough memory")],
     [2, new AddressBookError("a.json cannot be read: ENOENT: no such file or directory")],
   ])("%d: %s", (exitCode, error) => {
-    expect(describeFailure(error)).toEqual({ text: error.message, exitCode });
+    expect([describeWithStack(error), exitCodeOf(error)]).toEqual([error.message, exitCode]);
   });
 });

@@ -2,8 +2,10 @@ import type { Command } from "commander";
 import * as z from "zod";
 
 import { readSidecarStatus } from "../../http/statusDocument.ts";
+import { setExitCode } from "../../program/exit.ts";
 import { httpUrl } from "../../program/options.ts";
 import { print } from "../../program/terminal.ts";
+import { EXIT_FAILURE } from "../../runtime/exitCode.ts";
 
 const answer = z.looseObject({ status: z.string(), isReady: z.boolean() });
 const TIMEOUT_MS = 5_000;
@@ -18,6 +20,6 @@ export function addOpStatus(group: Command): void {
     .action(async ({ url, json }: { readonly url: string; readonly json?: boolean }) => {
       const status = await readSidecarStatus({ url, fetch, timeoutMs: TIMEOUT_MS }, answer);
       print(json === true ? JSON.stringify(status) : status.status);
-      if (!status.isReady) process.exitCode = 1;
+      if (!status.isReady) setExitCode(EXIT_FAILURE);
     });
 }

@@ -1,6 +1,7 @@
 import { formatEther, getAddress } from "ethers";
 
 import { dueOf } from "../../l1/staking/stakeRules.ts";
+import { setExitCode } from "../../program/exit.ts";
 import { busy } from "../../program/terminal.ts";
 import { ether, iso, when, type Token } from "../format.ts";
 import { table } from "../report.ts";
@@ -40,7 +41,7 @@ export async function showStake(options: L1Options & { readonly owner: string })
       rows.push(["INCOMPLETE", `${unsearched} were not searched`]);
       warnings.push(`the account may own more: ${unsearched} were not searched, because ${gap}`);
       // A script must not take this list for the whole.
-      process.exitCode = EXIT_INCOMPLETE;
+      setExitCode(EXIT_INCOMPLETE);
     } else if (stakes.length === 0 && tickets.length === 0) rows.push(["stake", "none"]);
     const result = {
       text: table(rows),

@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { z } from "zod";
 
 import { toHash } from "../../crypto/hash.ts";
+import { SetupError } from "../../runtime/exitCode.ts";
 
 const address = z
   .string()
@@ -48,7 +49,7 @@ const remoteSchema = z.object({
 export type RemoteBook = Readonly<z.infer<typeof remoteSchema>>;
 
 /** The address book is invalid. The message names the file and the field. */
-export class AddressBookError extends Error {
+export class AddressBookError extends SetupError {
   override readonly name = "AddressBookError";
 }
 

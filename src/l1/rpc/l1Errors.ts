@@ -1,3 +1,4 @@
+import { ExpectedError } from "../../runtime/exitCode.ts";
 import type { RpcFault } from "./rpcErrors.ts";
 
 /** Why one endpoint did not answer a request. */
@@ -8,7 +9,7 @@ export interface EndpointFailure {
 }
 
 /** No endpoint responded. The request itself may be valid, so it is worth retrying later. */
-export class L1UnavailableError extends Error {
+export class L1UnavailableError extends ExpectedError {
   override readonly name = "L1UnavailableError";
   readonly method: string;
   readonly failures: readonly EndpointFailure[];
@@ -22,7 +23,7 @@ export class L1UnavailableError extends Error {
 }
 
 /** Every endpoint serves the wrong chain. */
-export class L1WrongChainError extends Error {
+export class L1WrongChainError extends ExpectedError {
   override readonly name = "L1WrongChainError";
   readonly expected: bigint;
   readonly actual: bigint;
@@ -37,7 +38,7 @@ export class L1WrongChainError extends Error {
 }
 
 /** L1 returned invalid data, such as a missing block or an impossible event. */
-export class L1DataError extends Error {
+export class L1DataError extends ExpectedError {
   override readonly name = "L1DataError";
 }
 

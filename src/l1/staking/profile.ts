@@ -1,5 +1,7 @@
 import { decodeBytes32String, encodeBytes32String } from "ethers";
 
+import { SetupError } from "../../runtime/exitCode.ts";
+
 /** A validator's name and website from L1. Either is empty if the operator did not set it, or if it is invalid. */
 export interface Profile {
   readonly name: string;
@@ -19,7 +21,7 @@ const WEBSITE = /^(?:[a-z0-9]+(?:-+[a-z0-9]+)*\.)+[a-z][a-z0-9-]*[a-z0-9]$/;
 const NUMBERED = /^valldator[\dol]*$/;
 
 /** A name or website would not be shown, because it does not follow STAKE-10. */
-export class ProfileError extends Error {
+export class ProfileError extends SetupError {
   override readonly name = "ProfileError";
 }
 

@@ -1,4 +1,5 @@
 import type { Hash } from "../../crypto/hash.ts";
+import { SetupError } from "../../runtime/exitCode.ts";
 import type { BlockId } from "./entry.ts";
 import type { Survey } from "./survey.ts";
 
@@ -21,7 +22,7 @@ export interface Continuation {
 }
 
 /** The chain cannot continue from the chosen block. */
-export class ContinuationError extends Error {
+export class ContinuationError extends SetupError {
   override readonly name = "ContinuationError";
 }
 

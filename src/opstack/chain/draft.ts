@@ -4,6 +4,7 @@ import { fromHex, toHex } from "../../codec/hex.ts";
 import { signEd25519, verifyEd25519 } from "../../crypto/ed25519.ts";
 import { isHash, toHash } from "../../crypto/hash.ts";
 import { NamespaceId, U64_MAX } from "../../protocol/scalars.ts";
+import { SetupError } from "../../runtime/exitCode.ts";
 import type { Chain } from "./confirmedChain.ts";
 import * as Entry from "./entry.ts";
 import * as Settings from "./settings.ts";
@@ -20,7 +21,7 @@ export interface Draft {
 }
 
 /** The draft is malformed, or the key is not the owner's. */
-export class DraftError extends Error {
+export class DraftError extends SetupError {
   override readonly name = "DraftError";
 }
 

@@ -3,6 +3,7 @@ import * as z from "zod";
 import { canonicalJson } from "../../codec/canonicalJson.ts";
 import { fromHex } from "../../codec/hex.ts";
 import { keccakHash, toHash, type Hash } from "../../crypto/hash.ts";
+import { SetupError } from "../../runtime/exitCode.ts";
 
 /** Maximum number of checkers per chain. */
 export const CHECKERS_MAX = 16;
@@ -48,7 +49,7 @@ const schema = z
 export type Settings = Readonly<z.output<typeof schema>>;
 
 /** The settings are invalid. Each problem names the field. */
-export class SettingsError extends Error {
+export class SettingsError extends SetupError {
   override readonly name = "SettingsError";
 
   constructor(problems: readonly string[]) {

@@ -1,6 +1,6 @@
 import { equalBytes } from "../../codec/hex.ts";
 import type { Hash } from "../../crypto/hash.ts";
-import { GRACE_MS, Problems, READING_CREMA, staleCrema } from "../../program/problems.ts";
+import { GRACE_MS, Problems } from "../../program/problems.ts";
 import * as Header from "../../protocol/Header.ts";
 import { sleep, type Clock } from "../../runtime/clock.ts";
 import type { Logger } from "../../runtime/logger.ts";
@@ -8,6 +8,7 @@ import type { Random } from "../../runtime/random.ts";
 import { isAborted, timeLimit } from "../../runtime/timeLimit.ts";
 import type { Client } from "../../sdk/client.ts";
 import { ProblemError } from "../../sdk/errors.ts";
+import { READING_CREMA, staleCrema } from "../../sdk/service/cremaProblems.ts";
 import type { Checkpoints } from "../chain/checkpoint.ts";
 import { begin, SETTINGS_REPEAT_MS, type Chain } from "../chain/confirmedChain.ts";
 import * as Entry from "../chain/entry.ts";
