@@ -2,14 +2,21 @@ import type { IncomingMessage, Server } from "node:http";
 import { BlockList, isIPv6 } from "node:net";
 import type { Duplex } from "node:stream";
 
-import type { IsPreferred } from "../gateway/http/lessees.ts";
-import type { ApiOptions } from "../gateway/http/options.ts";
-import { addressGroup } from "../network/networkField.ts";
+import { systemClock, type Clock } from "../runtime/clock.ts";
 import { setNewest } from "../runtime/keepNewest.ts";
+import { addressGroup } from "./addressGroup.ts";
 import { limitParsing } from "./httpParsing.ts";
-import { Quota } from "./quota.ts";
+import { Quota, type IsPreferred } from "./quota.ts";
 
-type Limits = Pick<ApiOptions, "connectionsMax" | "connectionsPerAddressMax" | "proxies">;
+export interface ConnectionLimits {
+  readonly connectionsMax: number;
+  readonly connectionsPerAddressMax: number;
+  /** The addresses and networks of proxies. `loopback` means this machine. */
+  readonly proxies: readonly string[];
+  readonly isPreferred?: IsPreferred;
+  /** Whether a connection is in use although it has no request, as a WebSocket is. */
+  readonly isBusy?: (socket: Duplex) => boolean;
+}
 
 /** API-18: how long an address may not connect after it has sent a body in tiny pieces. */
 const BAN_MS = 60_000;
@@ -17,7 +24,7 @@ const BANNED_MAX = 10_000;
 
 const LOOPBACK = ["127.0.0.0/8", "::1/128"];
 
-function listOf(proxies: ApiOptions["proxies"]): BlockList {
+function listOf(proxies: readonly string[]): BlockList {
   const list = new BlockList();
   for (const proxy of proxies.flatMap((each) => (each === "loopback" ? LOOPBACK : [each]))) {
     const [address = "", prefix] = proxy.split("/");
@@ -38,13 +45,14 @@ interface Connection {
 /**
  * API-11: a client cannot lock others out by opening connections. At the limit, the oldest connection without a
  * complete request is closed, or else one of the address that has the most. Proxies are exempt from the per-address
- * limit, because they serve many clients. Returns a function that keeps a connection from counting as idle.
+ * limit, because they serve many clients.
  */
 export function limitConnections(
   server: Server,
-  limits: Limits,
-  isPreferred: IsPreferred = () => false,
-): (socket: Duplex) => void {
+  limits: ConnectionLimits,
+  clock: Pick<Clock, "monotonicMs"> = systemClock,
+): void {
+  const { isPreferred = () => false, isBusy = () => false } = limits;
   const proxies = listOf(limits.proxies);
   /** The open connections, longest idle first. */
   const held = new Map<Duplex, Connection>();
@@ -68,7 +76,7 @@ export function limitConnections(
     const own = places.heldBy(newcomer);
     for (const [socket, { address, request }] of held) {
       const count = places.heldBy(address);
-      if (request?.complete === true || count < own || isProtected(address, count)) continue;
+      if (request?.complete === true || isBusy(socket) || count < own || isProtected(address, count)) continue;
       close(socket);
       return;
     }
@@ -81,7 +89,7 @@ export function limitConnections(
       close(socket);
     };
     const isExempt = isProxy(remoteAddress);
-    const isBanned = performance.now() < (bannedUntilMs.get(address) ?? 0);
+    const isBanned = clock.monotonicMs() < (bannedUntilMs.get(address) ?? 0);
     const isAllowed = isExempt || (!isBanned && places.heldBy(address) < limits.connectionsPerAddressMax);
     if (isAllowed && places.isFull) closeIdlest(address);
     const leave = isAllowed ? places.take(address, 1, end) : undefined;
@@ -102,12 +110,7 @@ export function limitConnections(
   limitParsing(server, (offender) => {
     const connection = held.get(offender);
     if (connection === undefined || connection.isProxy) return;
-    setNewest(bannedUntilMs, connection.address, performance.now() + BAN_MS, BANNED_MAX);
+    setNewest(bannedUntilMs, connection.address, clock.monotonicMs() + BAN_MS, BANNED_MAX);
     for (const [socket, { address }] of held) if (address === connection.address) close(socket);
   });
-
-  return (socket) => {
-    const connection = held.get(socket);
-    if (connection !== undefined) connection.request = { complete: true };
-  };
 }

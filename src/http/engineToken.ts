@@ -2,6 +2,8 @@ import { createHmac, timingSafeEqual } from "node:crypto";
 
 import * as z from "zod";
 
+import type { Clock } from "../runtime/clock.ts";
+
 const claimsSchema = z.looseObject({ iat: z.number() });
 /** Maximum clock skew allowed for a token, as in execution clients. */
 const AGE_MAX_MS = 60_000;
@@ -11,6 +13,11 @@ export function engineToken(secret: Uint8Array, wallMs: number): string {
   const encode = (value: object): string => Buffer.from(JSON.stringify(value)).toString("base64url");
   const signed = `${encode({ alg: "HS256", typ: "JWT" })}.${encode({ iat: Math.floor(wallMs / 1_000) })}`;
   return `${signed}.${signatureOf(signed, secret).toString("base64url")}`;
+}
+
+/** The `headers` of a JSON-RPC client for an execution client's authenticated port. */
+export function engineHeaders(secret: Uint8Array, clock: Pick<Clock, "wallMs">): () => Record<string, string> {
+  return () => ({ authorization: `Bearer ${engineToken(secret, clock.wallMs())}` });
 }
 
 /** Whether an `Authorization` header contains a valid token. */

@@ -1,4 +1,5 @@
-import type { IsPreferred } from "../gateway/http/lessees.ts";
+/** Whether an address has earned a protected share. */
+export type IsPreferred = (address: string) => boolean;
 
 /** The part of the total that preferred addresses share equally, safe from eviction. */
 const PROTECTED_SHARE = 1 / 2;

@@ -1,22 +1,17 @@
 import * as z from "zod";
 
-import { systemClock, type Clock } from "../runtime/clock.ts";
-import { reasonOf } from "../runtime/errors.ts";
-import { readBoundedText } from "./boundedBody.ts";
-import { engineToken } from "./engineToken.ts";
-import { displayUrl, requestTo, withoutSecrets } from "./httpAddress.ts";
+import { systemClock } from "../runtime/clock.ts";
+import { engineHeaders } from "./engineToken.ts";
+import { displayUrl, withoutSecrets } from "./httpAddress.ts";
+import { NoResponseError, type HttpResponse } from "./request.ts";
+import { RpcEndpoint, type CallOptions, type RpcAnswer, type RpcOptions } from "./rpcEndpoint.ts";
 
-/** Maximum response size. A block with 60 million gas of calldata takes about half of this. */
-export const ANSWER_BYTES_MAX = 32 * 1024 * 1024;
-const TIMEOUT_MS = 5_000;
+export type { CallOptions };
+
+/** Maximum number of calls in a batch, the same as in geth. */
+const BATCH_MAX = 1_000;
 /** A node's message is truncated to this length in errors. */
 const REASON_LENGTH_MAX = 300;
-
-export interface CallOptions {
-  /** Aborts the call, which then rejects with the signal's reason. */
-  readonly signal?: AbortSignal | undefined;
-  readonly timeoutMs?: number | undefined;
-}
 
 /** The JSON-RPC interface of one node. */
 export interface Rpc {
@@ -29,14 +24,6 @@ export interface RpcClient extends Rpc {
   callAll(method: string, params: readonly (readonly unknown[])[], options?: CallOptions): Promise<readonly unknown[]>;
   /** Sends a request and returns the response, both unchanged. Throws `RpcUnavailableError`. */
   forward(request: string, options?: CallOptions): Promise<string>;
-}
-
-export interface RpcOptions {
-  readonly url: string;
-  /** The secret that an execution client shares with its op-node, for its authenticated port. */
-  readonly jwtSecret?: Uint8Array | undefined;
-  readonly fetch?: typeof globalThis.fetch | undefined;
-  readonly clock?: Pick<Clock, "wallMs"> | undefined;
 }
 
 /** The node returned a JSON-RPC error. */
@@ -98,97 +85,61 @@ export function isRpcError(error: unknown): error is RpcRefusedError | RpcUnavai
   return error instanceof RpcRefusedError || error instanceof RpcUnavailableError || error instanceof RpcResultError;
 }
 
-const errorSchema = z.object({
-  error: z.object({ code: z.number(), message: z.string(), data: z.unknown().optional() }),
-});
-const answerSchema = z.union([errorSchema, z.object({ result: z.unknown() })]);
-const answersSchema = z.array(z.intersection(z.object({ id: z.int() }), answerSchema));
+export function createRpc({ jwtSecret, ...options }: RpcOptions & { readonly jwtSecret?: Uint8Array }): RpcClient {
+  return new HttpRpcClient(jwtSecret ? { ...options, headers: engineHeaders(jwtSecret, systemClock) } : options);
+}
 
-/** Maximum number of calls in a batch, the same as in geth. */
-const BATCH_MAX = 1_000;
+const errorSchema = z.object({ error: z.object({ code: z.number(), message: z.string() }) });
+/** Some nodes send these with an HTTP error status. A proxy's own error may be JSON too, but has another shape. */
+const nodeResponseSchema = z.union([errorSchema, z.array(z.object({ id: z.int() })).min(1)]);
 
-export function createRpc(options: RpcOptions): RpcClient {
-  const { url, jwtSecret, clock = systemClock } = options;
-  const target = requestTo(url);
-  let id = 0;
+class HttpRpcClient implements RpcClient {
+  readonly #url: string;
+  readonly #endpoint: RpcEndpoint;
 
-  function headers(): Record<string, string> {
-    const token = jwtSecret && { authorization: `Bearer ${engineToken(jwtSecret, clock.wallMs())}` };
-    return { "content-type": "application/json", ...target.headers, ...token };
+  constructor(options: RpcOptions) {
+    this.#url = options.url;
+    this.#endpoint = new RpcEndpoint(options);
   }
 
-  async function post(method: string, body: string, signal: AbortSignal): Promise<string> {
-    const request = options.fetch ?? globalThis.fetch;
-    const response = await request(target.url, { method: "POST", headers: headers(), body, signal });
-    const text = await readBoundedText(response, ANSWER_BYTES_MAX);
-    if (text !== undefined && (response.ok || isJsonRpc(text))) return text;
-    const reason = text === undefined ? `more than ${String(ANSWER_BYTES_MAX)} bytes` : text.trim();
-    throw new RpcUnavailableError(url, method, clean(`HTTP ${String(response.status)}, ${reason}`, url));
+  async call(method: string, params: readonly unknown[], options?: CallOptions): Promise<unknown> {
+    const { answer } = await this.#fromNode(method, this.#endpoint.request({ method, params }, options));
+    return this.#resultOf(method, answer);
   }
 
-  async function send(method: string, body: string, { signal, timeoutMs = TIMEOUT_MS }: CallOptions): Promise<string> {
-    signal?.throwIfAborted();
-    const deadline = AbortSignal.timeout(timeoutMs);
-    try {
-      return await post(method, body, signal === undefined ? deadline : AbortSignal.any([signal, deadline]));
-    } catch (error) {
-      signal?.throwIfAborted();
-      if (error instanceof RpcUnavailableError) throw error;
-      const reason = deadline.aborted ? `timed out after ${String(timeoutMs)} ms` : reasonOf(error);
-      throw new RpcUnavailableError(url, method, clean(reason, url));
+  async callAll(method: string, params: readonly (readonly unknown[])[], options?: CallOptions): Promise<unknown[]> {
+    const results: unknown[] = [];
+    for (let from = 0; from < params.length; from += BATCH_MAX) {
+      const calls = params.slice(from, from + BATCH_MAX).map((each) => ({ method, params: each }));
+      const { answers } = await this.#fromNode(method, this.#endpoint.batch(calls, options));
+      results.push(...answers.map((answer) => this.#resultOf(method, answer)));
     }
+    return results;
   }
 
-  function resultOf(method: string, answer: z.output<typeof answerSchema> | undefined): unknown {
-    if (answer === undefined) throw new RpcUnavailableError(url, method, "the response is not JSON-RPC");
-    if (!("error" in answer)) return answer.result;
+  async forward(request: string, options?: CallOptions): Promise<string> {
+    const sent = this.#endpoint.post(request, options).then((http) => ({ http }));
+    return (await this.#fromNode("a forwarded request", sent)).http.text();
+  }
+
+  /** Waits for a response, and throws `RpcUnavailableError` unless it comes from the node itself. */
+  async #fromNode<T extends { readonly http: HttpResponse }>(method: string, sent: Promise<T>): Promise<T> {
+    const response = await sent.catch((error: unknown) => {
+      throw error instanceof NoResponseError ? this.#unavailable(method, error.message) : error;
+    });
+    const { http } = response;
+    if (http.isOk || nodeResponseSchema.safeParse(http.json()).success) return response;
+    throw this.#unavailable(method, `HTTP ${http.status}, ${withoutSecrets(http.text().trim(), this.#url)}`);
+  }
+
+  #resultOf(method: string, answer: RpcAnswer | undefined): unknown {
+    if (answer !== undefined && "result" in answer) return answer.result;
+    if (answer?.error.code === undefined) throw this.#unavailable(method, "the response is not JSON-RPC");
     const { code, message, data } = answer.error;
-    throw new RpcRefusedError(method, code, clean(message, url), data);
+    throw new RpcRefusedError(method, code, message.slice(0, REASON_LENGTH_MAX), data);
   }
 
-  async function callMany(
-    method: string,
-    params: readonly (readonly unknown[])[],
-    callOptions: CallOptions,
-  ): Promise<readonly unknown[]> {
-    const body = JSON.stringify(params.map((each, index) => ({ jsonrpc: "2.0", id: index, method, params: each })));
-    const text = await send(method, body, callOptions);
-    const answers = new Map(parse(answersSchema, text)?.map((answer) => [answer.id, answer]));
-    // A node that rejects the whole batch returns a single error.
-    if (answers.size === 0) resultOf(method, parse(answerSchema, text));
-    return params.map((_, index) => resultOf(method, answers.get(index)));
+  #unavailable(method: string, reason: string): RpcUnavailableError {
+    return new RpcUnavailableError(this.#url, method, reason.slice(0, REASON_LENGTH_MAX));
   }
-
-  return {
-    call: async (method, params, callOptions = {}) => {
-      id++;
-      const text = await send(method, JSON.stringify({ jsonrpc: "2.0", id, method, params }), callOptions);
-      return resultOf(method, parse(answerSchema, text));
-    },
-    callAll: async (method, params, callOptions = {}) => {
-      const results: unknown[] = [];
-      for (let from = 0; from < params.length; from += BATCH_MAX) {
-        results.push(...(await callMany(method, params.slice(from, from + BATCH_MAX), callOptions)));
-      }
-      return results;
-    },
-    forward: (request, callOptions = {}) => send("a forwarded request", request, callOptions),
-  };
-}
-
-function parse<S extends z.ZodType>(schema: S, text: string): z.output<S> | undefined {
-  try {
-    return schema.safeParse(JSON.parse(text)).data;
-  } catch {
-    return undefined;
-  }
-}
-
-/** Some nodes send a JSON-RPC error with an HTTP error status. A proxy's own error may be JSON too, but has another shape. */
-function isJsonRpc(text: string): boolean {
-  return parse(z.union([errorSchema, answersSchema.min(1)]), text) !== undefined;
-}
-
-function clean(reason: string, url: string): string {
-  return withoutSecrets(reason, url).slice(0, REASON_LENGTH_MAX);
 }

@@ -1,12 +1,13 @@
+import type { FastifyInstance } from "fastify";
 import * as z from "zod";
 
+import { systemClock, type Clock } from "../runtime/clock.ts";
 import type { Logger } from "../runtime/logger.ts";
+import { timeLimit } from "../runtime/timeLimit.ts";
 import { RpcRefusedError, RpcUnavailableError, type RpcClient } from "./rpcClient.ts";
+import type { Call, CallOptions } from "./rpcEndpoint.ts";
 
-export interface Call {
-  readonly method: string;
-  readonly params: readonly unknown[];
-}
+export type { Call };
 
 export interface Answer {
   readonly result: unknown;
@@ -28,19 +29,25 @@ export class CallError extends Error {
 /** Returns either the result of a call, or a call to forward to the node. */
 export type Handler = (call: Call, signal: AbortSignal) => Promise<Answer | Call>;
 
-export interface ProxyPorts {
-  /** The upstream node that receives forwarded calls. */
-  readonly node: RpcClient;
+export interface RpcService {
   readonly handler: Handler;
+  /** The upstream node that receives forwarded calls. Without one, their methods do not exist. */
+  readonly node?: RpcClient | undefined;
+  /** Checks a request's `Authorization` header. By default, anybody may call. */
+  readonly isAuthorized?: ((authorization: string | undefined) => boolean) | undefined;
   readonly logger: Logger;
+  readonly clock?: Pick<Clock, "setTimer"> | undefined;
 }
 
-export interface ProxyLimits {
-  /** Maximum number of calls in a batch. */
+export interface RpcLimits {
+  /** Maximum number of calls in a batch. With 0, only single calls are accepted. */
   readonly batchMax: number;
-  /** Timeout for one request. */
+  /** After this time, the handler's signal aborts and forwarding is given up. */
   readonly timeoutMs: number;
 }
+
+export type ProxyPorts = RpcService & { readonly node: RpcClient };
+export type ProxyLimits = RpcLimits;
 
 const PARSE_ERROR = -32_700;
 export const INVALID_REQUEST = -32_600;
@@ -57,72 +64,98 @@ const requestSchema = z.object({
 });
 const answersSchema = z.array(z.looseObject({ id: z.int() }));
 
-interface Outcome {
-  readonly id: string | number | null;
-  /** The call to forward to the node. */
-  readonly call?: Call;
-  readonly isChanged: boolean;
-  /** `result` or `error`. */
-  readonly answer?: Readonly<Record<string, unknown>>;
+type Id = string | number | null;
+/** A response's `result` or `error`. */
+type Reply = Readonly<Record<string, unknown>>;
+/** What became of one call: it has a reply, or it goes to the node. */
+type Outcome =
+  { readonly id: Id; readonly reply: Reply } | { readonly id: Id; readonly call: Call; readonly isChanged: boolean };
+
+/** Serves JSON-RPC at `POST /`. The server then accepts no other type of body than JSON, and leaves it as text. */
+export function addRpcRoute(app: FastifyInstance, service: RpcService, limits: RpcLimits): void {
+  app.removeAllContentTypeParsers();
+  app.addContentTypeParser("application/json", { parseAs: "string" }, (_request, body, done) => {
+    done(null, body);
+  });
+  app.post("/", async ({ headers, body }, reply) => {
+    if (service.isAuthorized?.(headers.authorization) === false) return reply.code(401).send("unauthorized");
+    void reply.type("application/json");
+    return answerBody(String(body), service, limits);
+  });
 }
 
 /** Handles a request body that contains a single call or a batch. */
-export async function answerBody(
-  body: string,
-  { node, handler, logger }: ProxyPorts,
-  { batchMax, timeoutMs }: ProxyLimits,
-): Promise<string> {
-  const signal = AbortSignal.timeout(timeoutMs);
-  const options = { signal, timeoutMs };
-
-  async function decide(request: unknown): Promise<Outcome> {
-    const { data } = requestSchema.safeParse(request);
-    if (data === undefined) return refused(null, new CallError(INVALID_REQUEST, "invalid request"));
-    const call = { method: data.method, params: data.params ?? [] };
-    try {
-      const decided = await handler(call, signal);
-      if ("result" in decided) return { id: data.id, isChanged: true, answer: { result: decided.result ?? null } };
-      return { id: data.id, isChanged: decided !== call, call: decided };
-    } catch (error) {
-      return refused(data.id, toCallError(error, call.method, logger));
-    }
-  }
-
+export async function answerBody(body: string, service: RpcService, limits: RpcLimits): Promise<string> {
+  const { node, logger, clock = systemClock } = service;
+  const { batchMax, timeoutMs } = limits;
   let parsed: unknown;
   try {
     parsed = JSON.parse(body);
   } catch {
-    return write(refused(null, new CallError(PARSE_ERROR, "parse error")));
+    return write(null, refusal(new CallError(PARSE_ERROR, "parse error")));
   }
+  const isBatch = Array.isArray(parsed);
   const requests: readonly unknown[] = Array.isArray(parsed) ? parsed : [parsed];
-  if (requests.length === 0 || requests.length > batchMax) {
+  if (isBatch && (requests.length === 0 || requests.length > batchMax)) {
     const message = requests.length === 0 ? "empty batch" : "batch too large";
-    return write(refused(null, new CallError(INVALID_REQUEST, message)));
+    return write(null, refusal(new CallError(INVALID_REQUEST, message)));
   }
-  const outcomes = await Promise.all(requests.map(decide));
+  const join = (texts: readonly string[]): string => (isBatch ? `[${texts.join(",")}]` : texts.join(""));
+
+  const limit = timeLimit(clock, timeoutMs, undefined, () => new DOMException("the call timed out", "TimeoutError"));
+  const options = { signal: limit.signal, timeoutMs };
+  const outcomes = await Promise.all(requests.map((request) => decide(request, service, limit.signal)));
   try {
     // Most requests are not changed at all, so they are forwarded without encoding them again.
-    if (outcomes.every(({ isChanged }) => !isChanged)) return await node.forward(body, options);
-    const asked = outcomes.flatMap(({ call }, id) => (call === undefined ? [] : [{ jsonrpc: "2.0", id, ...call }]));
-    const text = asked.length === 0 ? "[]" : await node.forward(JSON.stringify(asked), options);
-    const answers = new Map(answersSchema.safeParse(JSON.parse(text)).data?.map((answer) => [answer.id, answer]));
-    const lost = new CallError(SERVER_ERROR, "the node returned no response");
-    const texts = outcomes.map(({ id, answer, ...rest }, index) =>
-      write({ ...rest, id, answer: answer ?? answers.get(index) ?? refused(id, lost).answer ?? {} }),
-    );
-    return Array.isArray(parsed) ? `[${texts.join(",")}]` : (texts[0] ?? "");
+    const isUnchanged = outcomes.every((outcome) => "call" in outcome && !outcome.isChanged);
+    if (node !== undefined && isUnchanged) return await node.forward(body, options);
+    return join(await complete(outcomes, node, options));
   } catch (error) {
-    const texts = outcomes.map(({ id }) => write(refused(id, toCallError(error, "a forwarded request", logger))));
-    return Array.isArray(parsed) ? `[${texts.join(",")}]` : (texts[0] ?? "");
+    const reply = refusal(toCallError(error, "a forwarded request", logger));
+    return join(outcomes.map(({ id }) => write(id, reply)));
+  } finally {
+    limit.end();
   }
 }
 
-function refused(id: Outcome["id"], { code, message, data }: CallError): Outcome {
-  return { id, isChanged: true, answer: { error: { code, message, ...(data !== undefined && { data }) } } };
+/** Never rejects, because a failure is the reply to that one call. */
+async function decide(request: unknown, { handler, node, logger }: RpcService, signal: AbortSignal): Promise<Outcome> {
+  const { data } = requestSchema.safeParse(request);
+  if (data === undefined) return { id: null, reply: refusal(new CallError(INVALID_REQUEST, "invalid request")) };
+  const { id, method } = data;
+  const call = { method, params: data.params ?? [] };
+  try {
+    const decided = await handler(call, signal);
+    if ("result" in decided) return { id, reply: { result: decided.result ?? null } };
+    if (node === undefined) throw new CallError(METHOD_NOT_FOUND, `the method ${method} does not exist`);
+    return { id, call: decided, isChanged: decided !== call };
+  } catch (error) {
+    return { id, reply: refusal(toCallError(error, method, logger)) };
+  }
 }
 
-function write({ id, answer }: Outcome): string {
-  return JSON.stringify({ jsonrpc: "2.0", ...answer, id });
+/** Forwards the calls that have no reply yet as one batch, and returns every response. */
+async function complete(
+  outcomes: readonly Outcome[],
+  node: RpcClient | undefined,
+  options: CallOptions,
+): Promise<string[]> {
+  // A client's ids may repeat, so the node gets positions instead.
+  const asked = outcomes.flatMap((outcome, id) => ("call" in outcome ? [{ jsonrpc: "2.0", id, ...outcome.call }] : []));
+  const text = node === undefined || asked.length === 0 ? "[]" : await node.forward(JSON.stringify(asked), options);
+  const replies = new Map(answersSchema.safeParse(JSON.parse(text)).data?.map((reply) => [reply.id, reply]));
+  const lost = (): Reply => refusal(new CallError(SERVER_ERROR, "the node returned no response"));
+  return outcomes.map((outcome, index) =>
+    write(outcome.id, "reply" in outcome ? outcome.reply : (replies.get(index) ?? lost())),
+  );
+}
+
+function refusal({ code, message, data }: CallError): Reply {
+  return { error: { code, message, ...(data !== undefined && { data }) } };
+}
+
+function write(id: Id, reply: Reply): string {
+  return JSON.stringify({ jsonrpc: "2.0", ...reply, id });
 }
 
 function toCallError(error: unknown, method: string, logger: Logger): CallError {

@@ -2,7 +2,7 @@ import rateLimit from "@fastify/rate-limit";
 import { formatUnits } from "ethers";
 import fastify, { type FastifyInstance, type FastifyReply } from "fastify";
 
-import { PROBLEM_MEDIA_TYPE, retryAfterSeconds } from "../gateway/http/problem.ts";
+import { PROBLEM_MEDIA_TYPE, retryAfterSeconds } from "../http/problemDetails.ts";
 import { limitConnections } from "../http/connections.ts";
 import { allowCrossOrigin } from "../http/crossOrigin.ts";
 import type { Logger } from "../runtime/logger.ts";

@@ -24,7 +24,6 @@ const MULTIADDR_BYTES_MAX = 259;
 export const NETWORK_FIELD_BYTES_MAX = ADDRESS_AT + MULTIADDR_BYTES_MAX;
 export const MULTIADDR_TEXT_MAX = 320;
 const DNS_NAME_MAX = 253;
-const IPV6_GROUPS = 8;
 const DNS_NAME =
   /^(?=.{1,253}$)(?:[a-zA-Z0-9](?:[a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?)(?:\.[a-zA-Z0-9](?:[a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?)*$/;
 
@@ -98,21 +97,6 @@ export function parseAddress(text: string): Endpoint {
 
 export function formatAddress(endpoint: Endpoint): string {
   return `/${endpoint.kind}/${endpoint.host}/tcp/${String(endpoint.port)}`;
-}
-
-/**
- * The key for per-address limits: an IPv4 address, or the /64 prefix of an IPv6 address, because one customer usually
- * controls a whole /64.
- */
-export function addressGroup(host: string): string {
-  const plain = host.replace(/^::ffff:(?=\d+\.)/i, "");
-  if (!plain.includes(":")) return plain;
-  const [head = "", tail] = (plain.split("%")[0] ?? "").toLowerCase().split("::");
-  const front = head === "" ? [] : head.split(":");
-  const back = tail === undefined || tail === "" ? [] : tail.split(":");
-  const zeros = tail === undefined ? 0 : Math.max(0, IPV6_GROUPS - front.length - back.length);
-  const groups = [...front, ...Array.from({ length: zeros }, () => "0"), ...back];
-  return `${groups.slice(0, IPV6_GROUPS / 2).join(":")}::/64`;
 }
 
 /** Throws `NetworkFieldError` if peers could not dial the address. */

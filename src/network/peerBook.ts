@@ -1,6 +1,7 @@
+import { addressGroup } from "../http/addressGroup.ts";
 import type { Clock } from "../runtime/clock.ts";
 import { messageOf } from "../runtime/errors.ts";
-import { addressGroup, parseAddress } from "./networkField.ts";
+import { parseAddress } from "./networkField.ts";
 import { isBanned, NO_SCORE, penalize, type PeerScore, type TransportOffence } from "./peerScore.ts";
 import { SendQueue, QueuedBytes, type SendQueueOptions } from "./sendQueue.ts";
 import {

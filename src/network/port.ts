@@ -1,9 +1,9 @@
 import { createServer, type AddressInfo, type Server, type Socket } from "node:net";
 
+import { addressGroup } from "../http/addressGroup.ts";
 import type { CancelTimer, Clock } from "../runtime/clock.ts";
 import type { Logger } from "../runtime/logger.ts";
 import { PerSecond } from "../runtime/perSecond.ts";
-import { addressGroup } from "./networkField.ts";
 
 /** NET-8: limits on incoming connections. A stranger is any client whose address does not belong to a member. */
 export interface PortCaps {

@@ -8,8 +8,8 @@ import { describe, expect, it } from "vitest";
 import { fromHex, toHex } from "../../src/codec/hex.ts";
 import { keccak256 } from "../../src/crypto/hash.ts";
 import { ed25519KeyOf } from "../../src/crypto/ed25519.ts";
+import { addressGroup } from "../../src/http/addressGroup.ts";
 import {
-  addressGroup,
   decodeNetworkField,
   encodeNetworkField,
   formatAddress,

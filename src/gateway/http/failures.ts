@@ -3,9 +3,10 @@ import type { Socket } from "node:net";
 
 import type { FastifyError, FastifyReply } from "fastify";
 
+import { PROBLEM_MEDIA_TYPE, sendProblemDetails } from "../../http/problemDetails.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import type { Logger } from "../../runtime/logger.ts";
-import { PROBLEM_MEDIA_TYPE, ProblemError, problemKinds, retryAfterSeconds, toProblem } from "./problem.ts";
+import { ProblemError, problemKinds, toProblem } from "./problem.ts";
 
 /** How long a client has to read the reason why its connection is closed. */
 const LINGER_MS = 1_000;
@@ -44,9 +45,7 @@ function isClientFault(error: unknown): error is FastifyError {
 }
 
 export function sendProblem(reply: FastifyReply, error: ProblemError): void {
-  const problem = toProblem(error);
-  if (error.retryAfterMs !== undefined) void reply.header("retry-after", retryAfterSeconds(error.retryAfterMs));
-  void reply.code(problem.status).type(PROBLEM_MEDIA_TYPE).send(JSON.stringify(problem));
+  void sendProblemDetails(reply, toProblem(error), error.retryAfterMs);
 }
 
 /** Responds to a request that is not valid HTTP, and closes the connection. */

@@ -1,12 +1,10 @@
+import type { IsPreferred } from "../../http/quota.ts";
 import { setNewest } from "../../runtime/keepNewest.ts";
 
 /** An address is preferred for this long after it has used a lease. */
 export const PREFERRED_MS = 30_000;
 /** More than the leases of two days (LEASE-2). */
 const LEASES_MAX = 2_048;
-
-/** Whether an address has recently used a lease. */
-export type IsPreferred = (address: string) => boolean;
 
 /** API-16: the addresses that the gateway prefers, because they have recently used a lease. */
 export class Lessees {

@@ -2,7 +2,7 @@ import type { Duplex, Readable, Writable } from "node:stream";
 
 import { Quota } from "../../http/quota.ts";
 import type { Clock } from "../../runtime/clock.ts";
-import type { IsPreferred } from "./lessees.ts";
+import type { IsPreferred } from "../../http/quota.ts";
 import { ProblemError } from "./problem.ts";
 
 /** The maximum number of requests queued to read payloads. */

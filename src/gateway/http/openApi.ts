@@ -1,7 +1,7 @@
 import * as z from "zod";
 
 import * as Views from "../../api/views.ts";
-import { PROBLEM_MEDIA_TYPE } from "./problem.ts";
+import { PROBLEM_MEDIA_TYPE } from "../../http/problemDetails.ts";
 import { OCTETS, routes, STREAM_PATH, type Route } from "./routes.ts";
 
 type Json = Readonly<Record<string, unknown>>;

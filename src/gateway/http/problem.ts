@@ -5,8 +5,6 @@ import type { Problem } from "../../api/views.ts";
  * `detail` are human-readable, and `values` contains the offending values.
  */
 
-export const PROBLEM_MEDIA_TYPE = "application/problem+json";
-
 interface ProblemKind {
   readonly status: number;
   readonly title: string;
@@ -74,9 +72,4 @@ export function toProblem(error: ProblemError): Problem {
     detail: error.message,
     values: { ...error.values, ...(error.retryAfterMs !== undefined && { retryAfterMs: error.retryAfterMs }) },
   };
-}
-
-/** `Retry-After` in whole seconds, at least one (RFC 9110 section 10.2.3). */
-export function retryAfterSeconds(retryAfterMs: number): number {
-  return Math.max(1, Math.ceil(retryAfterMs / 1000));
 }

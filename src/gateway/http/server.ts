@@ -13,7 +13,7 @@ import { limitConnections } from "../../http/connections.ts";
 import { allowCrossOrigin } from "../../http/crossOrigin.ts";
 import { PAGE_PATH, pageOf, type Page } from "../../http/page.ts";
 import { Quota } from "../../http/quota.ts";
-import { addressGroup } from "../../network/networkField.ts";
+import { addressGroup } from "../../http/addressGroup.ts";
 import type * as ClusterConfig from "../../protocol/ClusterConfig.ts";
 import { assert } from "../../runtime/assert.ts";
 import { sleep, type Clock } from "../../runtime/clock.ts";
@@ -118,7 +118,9 @@ export async function createApi(dependencies: ApiDependencies): Promise<Api> {
     createHandlers(dependencies.queries, waiters, dependencies.config, dependencies.network),
   );
   for (const endpoint of Object.values(endpoints)) addEndpoint(context, endpoint);
-  addStream(context, limitConnections(app.server, limits, isPreferred));
+  const subscribers = new WeakSet<Duplex>();
+  limitConnections(app.server, { ...limits, isPreferred, isBusy: (socket) => subscribers.has(socket) });
+  addStream(context, subscribers);
   addQuestions(context);
   addOperations(context);
   addPage(context);
@@ -270,11 +272,10 @@ function refuseOtherMethods(app: FastifyInstance, allowed: string, path: string)
 
 function addStream(
   { app, queries, clock, metrics, limits, logger, lessees }: Context,
-  keepOpen: (socket: Duplex) => void,
+  subscribers: WeakSet<Duplex>,
 ): void {
   const context = { queries, clock, metrics, sendTimeoutMs: limits.sendTimeoutMs };
   const places = new Quota(limits.subscribersMax, limits.subscribersPerAddressMax, lessees.isPreferred);
-  const subscribers = new WeakSet<Duplex>();
   // Node removes its timeouts and its error handler from an upgraded socket, even if the upgrade then fails.
   app.server.on("upgrade", (_request, socket) => {
     const cancel = clock.setTimer(limits.requestTimeoutMs, () => {
@@ -315,7 +316,6 @@ function addStream(
       }
       // Subscribers have their own limits (API-6).
       subscribers.add(request.socket);
-      keepOpen(request.socket);
       serveSubscriber(context, socket, from)
         .catch((error: unknown) => {
           logger.error("stream failed", { error });

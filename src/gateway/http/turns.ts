@@ -1,4 +1,4 @@
-import type { IsPreferred } from "./lessees.ts";
+import type { IsPreferred } from "../../http/quota.ts";
 import { ProblemError } from "./problem.ts";
 
 /** An address may queue only as many requests as there are free slots, but it may always queue one. */

@@ -3,7 +3,7 @@ import type { Hash } from "../../crypto/hash.ts";
 import { Quota } from "../../http/quota.ts";
 import type { NamespaceId } from "../../protocol/scalars.ts";
 import type { Clock } from "../../runtime/clock.ts";
-import type { IsPreferred } from "./lessees.ts";
+import type { IsPreferred } from "../../http/quota.ts";
 
 /** How long a request waits for its transaction to become final. */
 export const WAIT_MS = 5_000;

@@ -4,7 +4,9 @@ import type { AddressInfo } from "node:net";
 
 import { afterEach, describe, expect, it } from "vitest";
 
-import { ANSWER_BYTES_MAX, createRpc, RpcRefusedError, RpcUnavailableError } from "../../src/http/rpcClient.ts";
+import { engineHeaders } from "../../src/http/engineToken.ts";
+import { createRpc, RpcRefusedError, RpcUnavailableError } from "../../src/http/rpcClient.ts";
+import { ANSWER_BYTES_MAX } from "../../src/http/rpcEndpoint.ts";
 
 const closers: (() => void)[] = [];
 afterEach(() => {
@@ -94,7 +96,8 @@ describe("JSON-RPC client", () => {
       tokens.push(request.headers.authorization ?? "");
       response.end('{"result":true}');
     });
-    await createRpc({ url, jwtSecret, clock: { wallMs: () => 1_797_525_801_999 } }).call("eth_chainId", []);
+    const headers = engineHeaders(jwtSecret, { wallMs: () => 1_797_525_801_999 });
+    await createRpc({ url, headers }).call("eth_chainId", []);
     const [header = "", claims = "", signature] = (tokens[0] ?? "").replace("Bearer ", "").split(".");
     expect(JSON.parse(Buffer.from(header, "base64url").toString())).toEqual({ alg: "HS256", typ: "JWT" });
     expect(JSON.parse(Buffer.from(claims, "base64url").toString())).toEqual({ iat: 1_797_525_801 });
