@@ -40,7 +40,7 @@ import { certificateOnL1, deployContracts, type Contracts } from "../../lightcli
 import * as Toy from "../../rollup/toyRollup.ts";
 import { bls, Chain, config, EPOCH_LENGTH, GENESIS_MS } from "../../support/chain.ts";
 import { createMemoryStore } from "../../support/memoryStore.ts";
-import type { Swaps } from "../../types/ethers-contracts/index.js";
+import type { Swaps } from "../../../types/ethers-contracts/index.js";
 import { clock, network as local, TRUST_SECONDS } from "../cluster.ts";
 
 /** These tests run the real escrow, light client and SDK on hand-built Crema blocks. */
