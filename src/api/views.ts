@@ -107,7 +107,7 @@ export const summaryPage = z.object({
   next: Scalar.height.exactOptional(),
 });
 
-/** See `NodeQueries.participation`. */
+/** See `GatewayQueries.participation`. */
 const epochs = z.array(count).max(PERIODS_MAX).readonly();
 export const participation = z.object({
   periods: z.array(Scalar.uint64).max(PERIODS_MAX).readonly(),

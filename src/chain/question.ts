@@ -1,7 +1,7 @@
 import { decodeAll, type Reader } from "../codec/reader.ts";
 import { Writer } from "../codec/writer.ts";
 import { hashBytes, hashFromBytes, keccak256, type Hash } from "../crypto/hash.ts";
-import type { SubmitOutcome } from "../api/nodeQueries.ts";
+import type { SubmitOutcome } from "../api/submission.ts";
 import * as Certificate from "../protocol/Certificate.ts";
 import type { BlockLimits } from "../protocol/ClusterConfig.ts";
 import * as Header from "../protocol/Header.ts";

@@ -1,5 +1,5 @@
 import type { Hash } from "../crypto/hash.ts";
-import type { SubmitOutcome } from "../api/nodeQueries.ts";
+import type { SubmitOutcome } from "../api/submission.ts";
 import * as Header from "../protocol/Header.ts";
 import { Height, type Epoch, type View } from "../protocol/scalars.ts";
 import type { Transaction } from "../protocol/Transaction.ts";

@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 
-import type { ResumeRefusal } from "../api/nodeQueries.ts";
+import type { ResumeRefusal } from "../api/resume.ts";
 import { AdminError, requestResumeSignature } from "../node/adminSocket.ts";
 import { lineWidth, printNotice } from "../program/terminal.ts";
 import { confirm } from "./confirm.ts";

@@ -1,4 +1,4 @@
-import type { CertifiedResume, ResumeRefusal, ResumeRequest } from "../api/nodeQueries.ts";
+import type { CertifiedResume, ResumeRefusal, ResumeRequest } from "../api/resume.ts";
 import type { ChainStore } from "../chain/chainStore.ts";
 import { equalBytes } from "../codec/hex.ts";
 import type { Bls } from "../crypto/bls.ts";

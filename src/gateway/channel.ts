@@ -2,7 +2,7 @@ import type { Duplex } from "node:stream";
 
 import type { FinalBlock } from "../chain/records.ts";
 import { structured } from "../codec/structured.ts";
-import type { SubmitOutcome } from "../api/nodeQueries.ts";
+import type { SubmitOutcome } from "../api/submission.ts";
 import type { Committee } from "../protocol/Committee.ts";
 import type { CommitteeId, Height } from "../protocol/scalars.ts";
 import type { Transaction } from "../protocol/Transaction.ts";

@@ -1,6 +1,8 @@
 import type { FinalBlock } from "../chain/records.ts";
 import type { EvidenceAt } from "../chain/evidenceStore.ts";
-import type { Health, NodeQueries, NodeStatus, SubmitOutcome } from "../api/nodeQueries.ts";
+import type { GatewayQueries } from "../api/gatewayQueries.ts";
+import type { Health, NodeStatus } from "../api/health.ts";
+import type { SubmitOutcome } from "../api/submission.ts";
 import type { Hash } from "../crypto/hash.ts";
 import type * as Certificate from "../protocol/Certificate.ts";
 import type { ClusterConfig } from "../protocol/ClusterConfig.ts";
@@ -22,7 +24,7 @@ export interface NodeUpdate {
   readonly evidence: readonly EvidenceAt[];
   readonly status: NodeStatus;
   readonly health: Health;
-  readonly resume: Awaited<ReturnType<NodeQueries["resume"]>>;
+  readonly resume: Awaited<ReturnType<GatewayQueries["resume"]>>;
 }
 
 /** The gateway's requests to its node. Each gets exactly one response, so neither side can flood the other. */

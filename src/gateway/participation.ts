@@ -1,4 +1,4 @@
-import type { Participation } from "../api/nodeQueries.ts";
+import type { Participation } from "../api/history.ts";
 import { PERIODS_MAX } from "../api/views.ts";
 import type { Certificate } from "../protocol/Certificate.ts";
 import { bitmapBytes, SEATS_MAX, type Committee } from "../protocol/Committee.ts";

@@ -2,13 +2,9 @@ import { readPayload } from "../chain/payloadFiles.ts";
 import type { FinalBlock } from "../chain/records.ts";
 import { keyOf } from "../mempool/mempool.ts";
 import type { FinalizedHeader } from "../lightclient/finalizedHeader.ts";
-import type {
-  FinalizationQuery,
-  FinalizedBlock,
-  NodeQueries,
-  SubmitOutcome,
-  TransactionPlace,
-} from "../api/nodeQueries.ts";
+import type { GatewayQueries } from "../api/gatewayQueries.ts";
+import type { FinalizationQuery, FinalizedBlock } from "../api/history.ts";
+import type { SubmitOutcome, TransactionPlace } from "../api/submission.ts";
 import * as Certificate from "../protocol/Certificate.ts";
 import * as Header from "../protocol/Header.ts";
 import type { Payload } from "../protocol/Payload.ts";
@@ -25,7 +21,7 @@ export const PENDING_MAX = 65_536;
 export const EVIDENCE_PAGE_MAX = 1_000;
 
 /** Serves queries from the archive. The node is needed only for submissions and corrupt payloads. */
-export function createQueries(ports: FollowerPorts, follower: Follower): NodeQueries {
+export function createQueries(ports: FollowerPorts, follower: Follower): GatewayQueries {
   const { archive, payloads, node, limits } = ports;
   const pending = new Set<string>();
 
@@ -41,7 +37,7 @@ export function createQueries(ports: FollowerPorts, follower: Follower): NodeQue
     return outcome;
   }
 
-  function transaction(...[namespace, hash]: Parameters<NodeQueries["transaction"]>): TransactionPlace {
+  function transaction(...[namespace, hash]: Parameters<GatewayQueries["transaction"]>): TransactionPlace {
     const place = archive.placeOf(namespace, hash);
     const key = keyOf(namespace, hash);
     if (place === undefined) return { kind: pending.has(key) ? "pending" : "unknown" };

@@ -1,6 +1,6 @@
 import { decodeAll } from "../codec/reader.ts";
 import { Writer } from "../codec/writer.ts";
-import type { BlockSummary } from "../api/nodeQueries.ts";
+import type { BlockSummary } from "../api/history.ts";
 import type { Contents } from "../protocol/Payload.ts";
 import { NamespaceId } from "../protocol/scalars.ts";
 

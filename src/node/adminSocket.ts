@@ -4,7 +4,8 @@ import { join } from "node:path";
 
 import * as z from "zod";
 
-import { DUTIES, type ResumeRefusal, type ResumeRequest } from "../api/nodeQueries.ts";
+import { DUTIES } from "../api/health.ts";
+import type { ResumeRefusal, ResumeRequest } from "../api/resume.ts";
 import * as Scalar from "../api/scalars.ts";
 
 /** The maximum size of a request body. */

@@ -1,4 +1,7 @@
-import type { NodeQueries, NodeStatus, ResumeRefusal, ResumeRequest, SubmitOutcome } from "../api/nodeQueries.ts";
+import type { GatewayQueries } from "../api/gatewayQueries.ts";
+import type { NodeStatus } from "../api/health.ts";
+import type { ResumeRefusal, ResumeRequest } from "../api/resume.ts";
+import type { SubmitOutcome } from "../api/submission.ts";
 import { beginningOf } from "../chain/beginning.ts";
 import { ChainStore } from "../chain/chainStore.ts";
 import type { EvidenceAt } from "../chain/evidenceStore.ts";
@@ -886,7 +889,7 @@ export class Core {
   }
 
   /** The certified resume that L1 should apply next, with the header of its block. */
-  async resume(): ReturnType<NodeQueries["resume"]> {
+  async resume(): ReturnType<GatewayQueries["resume"]> {
     const certified = this.#opened?.resumption.certificate();
     const chain = this.#opened?.chain;
     const height = certified && (await chain?.heightOf(certified.message.block));

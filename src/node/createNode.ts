@@ -4,7 +4,7 @@ import { join } from "node:path";
 
 import { Registry } from "@prometheus-io/client";
 
-import type { Health, NodeStatus } from "../api/nodeQueries.ts";
+import type { Health, NodeStatus } from "../api/health.ts";
 import { ConfigError } from "../config/configTable.ts";
 import type { Bls } from "../crypto/bls.ts";
 import { ED25519_SEED_BYTES } from "../crypto/ed25519.ts";

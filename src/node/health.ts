@@ -1,4 +1,4 @@
-import type { Duty, Health, NodeStatus } from "../api/nodeQueries.ts";
+import type { Duty, Health, NodeStatus } from "../api/health.ts";
 import { equalBytes } from "../codec/hex.ts";
 import { keyHash } from "../crypto/bls.ts";
 import type { L1Follower } from "../l1/follower/l1Follower.ts";

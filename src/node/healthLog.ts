@@ -1,4 +1,4 @@
-import type { Health } from "../api/nodeQueries.ts";
+import type { Health } from "../api/health.ts";
 import type { Clock } from "../runtime/clock.ts";
 import type { Logger } from "../runtime/logger.ts";
 import { REPEAT_AFTER_MS } from "../runtime/withoutRepeats.ts";

@@ -2,7 +2,7 @@ import type { Registry } from "@prometheus-io/client";
 
 import type { Core, FinalBlocks } from "./core.ts";
 import { LONG_POLL_MS, type NodeLink } from "../gateway/link.ts";
-import type { Health, NodeStatus } from "../api/nodeQueries.ts";
+import type { Health, NodeStatus } from "../api/health.ts";
 import * as Header from "../protocol/Header.ts";
 import type { Height } from "../protocol/scalars.ts";
 import type { Clock } from "../runtime/clock.ts";

@@ -1,6 +1,6 @@
 import { Gauge, type Registry } from "@prometheus-io/client";
 
-import type { Health } from "../api/nodeQueries.ts";
+import type { Health } from "../api/health.ts";
 import type { L1Follower } from "../l1/follower/l1Follower.ts";
 import type { Clock } from "../runtime/clock.ts";
 import { measureProcess } from "../runtime/processMetrics.ts";

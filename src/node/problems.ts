@@ -1,4 +1,4 @@
-import type { Health, HealthProblem } from "../api/nodeQueries.ts";
+import type { Health, HealthProblem } from "../api/health.ts";
 import { span } from "../runtime/span.ts";
 
 /** Every problem that a node can have, and what to do about it. Metrics and alerts use the same names. */

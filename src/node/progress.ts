@@ -1,4 +1,4 @@
-import type { NodeStatus } from "../api/nodeQueries.ts";
+import type { NodeStatus } from "../api/health.ts";
 import type { Clock } from "../runtime/clock.ts";
 
 /** The period over which a node that is catching up must get closer to the newest block. */

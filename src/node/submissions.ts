@@ -1,4 +1,4 @@
-import type { SubmitOutcome } from "../api/nodeQueries.ts";
+import type { SubmitOutcome } from "../api/submission.ts";
 import type { Bandwidth } from "../mempool/bandwidth.ts";
 import type { LeaseBook } from "../mempool/leases.ts";
 import type { BlockBudget } from "../engine/building/blockBudget.ts";

@@ -1,4 +1,4 @@
-import type { Extent, FinalizationQuery } from "../api/nodeQueries.ts";
+import type { Extent, FinalizationQuery } from "../api/history.ts";
 import type { Hex } from "../codec/hex.ts";
 import type { Bls } from "../crypto/bls.ts";
 import type { Hash } from "../crypto/hash.ts";

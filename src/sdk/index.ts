@@ -97,7 +97,7 @@ export { toHash } from "../crypto/hash.ts";
 export type { Hex } from "../codec/hex.ts";
 export { fromHex, toHex } from "../codec/hex.ts";
 export type { Header } from "../protocol/Header.ts";
-export type { Extent, FinalizationQuery } from "../api/nodeQueries.ts";
+export type { Extent, FinalizationQuery } from "../api/history.ts";
 export type { Confirmation } from "../lightclient/confirmation.ts";
 export type { FinalizedHeader } from "../lightclient/finalizedHeader.ts";
 export * as Statement from "../rollup/Statement.ts";

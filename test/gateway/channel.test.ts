@@ -2,7 +2,7 @@ import { duplexPair, type Duplex } from "node:stream";
 
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
-import type { SubmitOutcome } from "../../src/api/nodeQueries.ts";
+import type { SubmitOutcome } from "../../src/api/submission.ts";
 import { serveGateway, CREDIT_BYTES, NodeChannel, REQUESTS_MAX, RESTORED_MAX } from "../../src/gateway/channel.ts";
 import { encodeRequest } from "../../src/gateway/channelRequest.ts";
 import type { GatewayHost } from "../../src/gateway/link.ts";

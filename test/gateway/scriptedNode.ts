@@ -1,6 +1,6 @@
 import { duplexPair } from "node:stream";
 
-import type { NodeQueries } from "../../src/api/nodeQueries.ts";
+import type { GatewayQueries } from "../../src/api/gatewayQueries.ts";
 import type { PayloadFiles } from "../../src/chain/payloadFiles.ts";
 import type { FinalBlock } from "../../src/chain/records.ts";
 import { Archive } from "../../src/gateway/archive.ts";
@@ -125,7 +125,7 @@ export interface GatewayOfNode {
   readonly node: ScriptedNode;
   readonly archive: Archive;
   /** The queries behind the gateway's HTTP API. */
-  readonly queries: NodeQueries;
+  readonly queries: GatewayQueries;
   close(): Promise<void>;
 }
 

@@ -1,6 +1,6 @@
 import type { Answer, Question } from "../../src/chain/question.ts";
 import { keccakHash } from "../../src/crypto/hash.ts";
-import type { SubmitOutcome } from "../../src/api/nodeQueries.ts";
+import type { SubmitOutcome } from "../../src/api/submission.ts";
 import type { Message } from "../../src/mesh/message.ts";
 import * as Genesis from "../../src/protocol/Genesis.ts";
 import { CommitteeId, Epoch, Height, NamespaceId, View } from "../../src/protocol/scalars.ts";

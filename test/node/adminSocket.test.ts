@@ -5,7 +5,7 @@ import { join } from "node:path";
 
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
-import type { ResumeRefusal, ResumeRequest } from "../../src/api/nodeQueries.ts";
+import type { ResumeRefusal, ResumeRequest } from "../../src/api/resume.ts";
 import {
   ADMIN_BODY_BYTES_MAX,
   AdminError,

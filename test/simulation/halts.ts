@@ -1,4 +1,4 @@
-import type { ResumeRequest } from "../../src/api/nodeQueries.ts";
+import type { ResumeRequest } from "../../src/api/resume.ts";
 import type { AppliedResume } from "../../src/l1/follower/l1View.ts";
 import { quorum, totalWeight, type Committee } from "../../src/protocol/Committee.ts";
 import { CommitteeId, Epoch, Height } from "../../src/protocol/scalars.ts";

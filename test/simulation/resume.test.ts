@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 
-import type { FinalizedBlock, ResumeRefusal, ResumeRequest } from "../../src/api/nodeQueries.ts";
+import type { FinalizedBlock } from "../../src/api/history.ts";
+import type { ResumeRefusal, ResumeRequest } from "../../src/api/resume.ts";
 import { ZERO_HASH } from "../../src/crypto/hash.ts";
 import type { AppliedResume } from "../../src/l1/follower/l1View.ts";
 import { CommitteeId, Epoch, Height } from "../../src/protocol/scalars.ts";

@@ -1,5 +1,6 @@
 import type { Core } from "../../src/node/core.ts";
-import type { FinalizedBlock, NodeStatus } from "../../src/api/nodeQueries.ts";
+import type { NodeStatus } from "../../src/api/health.ts";
+import type { FinalizedBlock } from "../../src/api/history.ts";
 import * as Header from "../../src/protocol/Header.ts";
 import * as Payload from "../../src/protocol/Payload.ts";
 import type { Height } from "../../src/protocol/scalars.ts";

@@ -11,7 +11,8 @@ import type { Height, NamespaceId } from "../../protocol/scalars.ts";
 import { assert, expectPresent } from "../../runtime/assert.ts";
 import { keepNewest } from "../../runtime/keepNewest.ts";
 import { ProblemError } from "./problem.ts";
-import type { FinalizedBlock, NodeQueries } from "../../api/nodeQueries.ts";
+import type { GatewayQueries } from "../../api/gatewayQueries.ts";
+import type { FinalizedBlock } from "../../api/history.ts";
 
 /** The maximum number of blocks whose Merkle trees are cached. */
 export const TREES_MAX = 16;
@@ -42,7 +43,7 @@ interface Trees {
   readonly transactions: ReadonlyMap<NamespaceId, Merkle.Tree>;
 }
 
-export function createChainReader(queries: NodeQueries): ChainReader {
+export function createChainReader(queries: GatewayQueries): ChainReader {
   const recent = new Map<Hash, Promise<Trees>>();
 
   async function block(reference: BlockReference): Promise<FinalizedBlock> {
@@ -135,14 +136,14 @@ function treesOf(contents: Payload.Contents): Trees {
   return { table, transactions };
 }
 
-async function findBlock(queries: NodeQueries, reference: BlockReference): Promise<FinalizedBlock | undefined> {
+async function findBlock(queries: GatewayQueries, reference: BlockReference): Promise<FinalizedBlock | undefined> {
   if (typeof reference === "bigint") return queries.blockAt(reference);
   if (reference !== "latest") return queries.blockByHash(reference);
   const { height } = await queries.status();
   return queries.blockAt(height);
 }
 
-async function findAnchor(queries: NodeQueries, header: Header.Header, anchor: Anchor): Promise<FinalizedHeader> {
+async function findAnchor(queries: GatewayQueries, header: Header.Header, anchor: Anchor): Promise<FinalizedHeader> {
   const { height } = header;
   const selector = anchor === "latest" ? ({ kind: "latest" } as const) : ({ kind: "at-or-above", height } as const);
   const finalized = await queries.finalization(selector);

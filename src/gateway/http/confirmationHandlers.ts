@@ -1,7 +1,7 @@
 import { expectPresent } from "../../runtime/assert.ts";
 import type { ChainReader } from "./chainReader.ts";
 import { ProblemError } from "./problem.ts";
-import type { NodeQueries } from "../../api/nodeQueries.ts";
+import type { GatewayQueries } from "../../api/gatewayQueries.ts";
 import type { Handlers } from "./routes.ts";
 import type { Waiters } from "./waiters.ts";
 
@@ -11,7 +11,7 @@ const PENDING_RETRY_MS = 1_000;
 type ConfirmationHandlers = Pick<Handlers, "getTransaction" | "getConfirmation">;
 
 export function confirmationHandlers(
-  queries: NodeQueries,
+  queries: GatewayQueries,
   reader: ChainReader,
   waiters: Waiters,
 ): ConfirmationHandlers {

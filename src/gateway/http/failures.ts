@@ -3,10 +3,11 @@ import type { Socket } from "node:net";
 
 import type { FastifyError, FastifyReply } from "fastify";
 
+import { problemKinds } from "../../api/problemKinds.ts";
 import { PROBLEM_MEDIA_TYPE, sendProblemDetails } from "../../http/problemDetails.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import type { Logger } from "../../runtime/logger.ts";
-import { ProblemError, problemKinds, toProblem } from "./problem.ts";
+import { ProblemError, toProblem } from "./problem.ts";
 
 /** How long a client has to read the reason why its connection is closed. */
 const LINGER_MS = 1_000;

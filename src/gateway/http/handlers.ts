@@ -9,7 +9,8 @@ import type { FinalizedHeader } from "../../lightclient/finalizedHeader.ts";
 import { createChainReader, type ChainReader } from "./chainReader.ts";
 import { confirmationHandlers } from "./confirmationHandlers.ts";
 import { ProblemError } from "./problem.ts";
-import type { FinalizationQuery, NodeQueries } from "../../api/nodeQueries.ts";
+import type { GatewayQueries } from "../../api/gatewayQueries.ts";
+import type { FinalizationQuery } from "../../api/history.ts";
 import type { Handlers } from "./routes.ts";
 import { submitHandlers } from "./submitHandlers.ts";
 import type { Waiters } from "./waiters.ts";
@@ -26,7 +27,7 @@ export const SUMMARY_ROWS_MAX = 10_000;
 export type PublicNetwork = z.output<typeof Views.network>;
 
 export function createHandlers(
-  queries: NodeQueries,
+  queries: GatewayQueries,
   waiters: Waiters,
   config: ClusterConfig,
   network: PublicNetwork | undefined,
@@ -54,7 +55,7 @@ type BlockHandlers = Pick<
   "listBlocks" | "listSummaries" | "getBlock" | "getPayload" | "getNamespace" | "getExtent" | "listNamespaceBlocks"
 >;
 
-function blockHandlers(queries: NodeQueries, reader: ChainReader): BlockHandlers {
+function blockHandlers(queries: GatewayQueries, reader: ChainReader): BlockHandlers {
   return {
     getBlock: ({ params }) => reader.block(params.block),
     getPayload: async ({ params }) => {
@@ -114,7 +115,7 @@ type FinalityHandlers = Pick<
   | "getHistoryProof"
 >;
 
-function finalityHandlers(queries: NodeQueries, reader: ChainReader): FinalityHandlers {
+function finalityHandlers(queries: GatewayQueries, reader: ChainReader): FinalityHandlers {
   async function finalization(selector: FinalizationQuery): Promise<FinalizedHeader> {
     const found = await queries.finalization(selector);
     if (found !== undefined) return found;
@@ -169,7 +170,7 @@ function finalityHandlers(queries: NodeQueries, reader: ChainReader): FinalityHa
 }
 
 async function listHandovers(
-  queries: NodeQueries,
+  queries: GatewayQueries,
   after: Epoch,
   limit: number,
   changesOnly: boolean,

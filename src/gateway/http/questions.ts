@@ -1,5 +1,5 @@
 import { NEXT_BLOCK_MS, type Served } from "../../chain/serve.ts";
-import type { NodeQueries } from "../../api/nodeQueries.ts";
+import type { GatewayQueries } from "../../api/gatewayQueries.ts";
 import * as Payload from "../../protocol/Payload.ts";
 import { Height } from "../../protocol/scalars.ts";
 import type { Clock } from "../../runtime/clock.ts";
@@ -8,7 +8,7 @@ import type { Clock } from "../../runtime/clock.ts";
 export const QUESTIONS_PATH = "/v1/questions";
 
 /** Serves the requests of the node at the address `sender` from the gateway's data. */
-export function servedFrom(queries: NodeQueries, clock: Clock, sender: string): Served {
+export function servedFrom(queries: GatewayQueries, clock: Clock, sender: string): Served {
   const heightOf = async (): Promise<Height> => (await queries.status()).height;
   return {
     height: heightOf,

@@ -5,7 +5,8 @@ import fastifyWebsocket from "@fastify/websocket";
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from "fastify";
 import { Registry } from "@prometheus-io/client";
 
-import type { HealthProblem, NodeQueries } from "../../api/nodeQueries.ts";
+import type { GatewayQueries } from "../../api/gatewayQueries.ts";
+import type { HealthProblem } from "../../api/health.ts";
 import { decodeQuestion, encodeAnswer, type Question } from "../../chain/question.ts";
 import { answer } from "../../chain/serve.ts";
 import { DecodeError } from "../../codec/reader.ts";
@@ -46,7 +47,7 @@ const JSON_MEDIA_TYPE = "application/json; charset=utf-8";
 const METHODS = ["GET", "POST", "PUT", "PATCH", "DELETE"];
 
 export interface ApiDependencies {
-  readonly queries: NodeQueries;
+  readonly queries: GatewayQueries;
   readonly config: ClusterConfig.ClusterConfig;
   readonly clock: Clock;
   readonly logger: Logger;

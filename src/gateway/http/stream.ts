@@ -6,7 +6,7 @@ import * as Views from "../../api/views.ts";
 import { Height } from "../../protocol/scalars.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import type { ApiMetrics } from "./metrics.ts";
-import type { NodeQueries } from "../../api/nodeQueries.ts";
+import type { GatewayQueries } from "../../api/gatewayQueries.ts";
 
 /**
  * Streams final blocks. Each block is read only after the previous one has been sent, so a slow subscriber holds just
@@ -26,7 +26,7 @@ export const CLOSE_PRUNED = 4410;
 export const CLOSE_INTERNAL = 4500;
 
 export interface StreamContext {
-  readonly queries: NodeQueries;
+  readonly queries: GatewayQueries;
   readonly clock: Clock;
   readonly metrics: ApiMetrics;
   readonly sendTimeoutMs: number;
@@ -79,7 +79,7 @@ async function run(
 }
 
 /** A block, with its own finalization if the node has one. */
-async function readMessage(queries: NodeQueries, height: Height): Promise<string | undefined> {
+async function readMessage(queries: GatewayQueries, height: Height): Promise<string | undefined> {
   const block = await queries.blockAt(height);
   if (block === undefined) return undefined;
   const finalized = await queries.finalization({ kind: "at", height });
@@ -118,7 +118,7 @@ interface Tip {
   stop(): void;
 }
 
-function followTip(queries: NodeQueries, signal: AbortSignal): Tip {
+function followTip(queries: GatewayQueries, signal: AbortSignal): Tip {
   let newest = Height(0n);
   let wake: (() => void) | undefined;
   const wakeUp = (): void => {

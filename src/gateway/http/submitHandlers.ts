@@ -5,14 +5,15 @@ import * as Transaction from "../../protocol/Transaction.ts";
 import { unreachable } from "../../runtime/assert.ts";
 import { TREES_MAX, type ChainReader } from "./chainReader.ts";
 import { ProblemError } from "./problem.ts";
-import type { NodeQueries, SubmitOutcome } from "../../api/nodeQueries.ts";
+import type { GatewayQueries } from "../../api/gatewayQueries.ts";
+import type { SubmitOutcome } from "../../api/submission.ts";
 import type { Handlers } from "./routes.ts";
 import type { Waiters } from "./waiters.ts";
 
 type SubmitHandlers = Pick<Handlers, "submitTransaction">;
 
 export function submitHandlers(
-  queries: NodeQueries,
+  queries: GatewayQueries,
   reader: ChainReader,
   waiters: Waiters,
   limits: BlockLimits,

@@ -1,4 +1,5 @@
-import type { NodeQueries, TransactionPlace } from "../../api/nodeQueries.ts";
+import type { GatewayQueries } from "../../api/gatewayQueries.ts";
+import type { TransactionPlace } from "../../api/submission.ts";
 import type { Hash } from "../../crypto/hash.ts";
 import { Quota } from "../../http/quota.ts";
 import type { NamespaceId } from "../../protocol/scalars.ts";
@@ -44,7 +45,7 @@ export interface Waiters {
 
 /** After every final block, each waiting request looks for its transaction again. */
 export function createWaiters(
-  queries: Pick<NodeQueries, "transaction" | "subscribe">,
+  queries: Pick<GatewayQueries, "transaction" | "subscribe">,
   clock: Clock,
   isPreferred: IsPreferred,
 ): Waiters {

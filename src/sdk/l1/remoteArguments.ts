@@ -1,6 +1,6 @@
 import type { Provider } from "ethers";
 
-import type { FinalizationQuery } from "../../api/nodeQueries.ts";
+import type { FinalizationQuery } from "../../api/history.ts";
 import type { Hash } from "../../crypto/hash.ts";
 import { installArguments, type InstallArguments, type KeyFile } from "../../l1/lightClient/installation.ts";
 import {

@@ -1,6 +1,6 @@
 import type * as z from "zod";
 
-import type { FinalizationQuery } from "../../api/nodeQueries.ts";
+import type { FinalizationQuery } from "../../api/history.ts";
 import { formatLeaseUse } from "../../api/scalars.ts";
 import * as Views from "../../api/views.ts";
 import * as Wire from "../../api/wire.ts";

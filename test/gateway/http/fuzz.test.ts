@@ -3,7 +3,7 @@ import { connect } from "node:net";
 import fc from "fast-check";
 import { afterAll, beforeAll, expect, it } from "vitest";
 
-import { problemKinds } from "../../../src/gateway/http/problem.ts";
+import { problemKinds } from "../../../src/api/problemKinds.ts";
 import { OCTETS, routes } from "../../../src/gateway/http/routes.ts";
 import { bodyLimit, createApi, type Api } from "../../../src/gateway/http/server.ts";
 import { systemClock } from "../../../src/runtime/clock.ts";

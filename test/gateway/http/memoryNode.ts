@@ -1,10 +1,7 @@
-import type {
-  FinalizationQuery,
-  FinalizedBlock,
-  Health,
-  NodeQueries,
-  SubmitOutcome,
-} from "../../../src/api/nodeQueries.ts";
+import type { GatewayQueries } from "../../../src/api/gatewayQueries.ts";
+import type { Health } from "../../../src/api/health.ts";
+import type { FinalizationQuery, FinalizedBlock } from "../../../src/api/history.ts";
+import type { SubmitOutcome } from "../../../src/api/submission.ts";
 import type { Hash } from "../../../src/crypto/hash.ts";
 import { hashBytes, hashFromBytes } from "../../../src/crypto/hash.ts";
 import { observed, participationOf } from "../../../src/gateway/participation.ts";
@@ -20,7 +17,7 @@ import { memoryHashLog } from "../../support/memoryHashLog.ts";
 
 /** A node without consensus. It serves a hand-built chain and finalizes submissions on demand. */
 export interface MemoryNode {
-  readonly queries: NodeQueries;
+  readonly queries: GatewayQueries;
   readonly chain: Chain;
   readonly evidence: Evidence[];
   readonly subscribers: () => number;
@@ -31,7 +28,7 @@ export interface MemoryNode {
   /** Payloads below this height are gone. */
   prune(height: bigint): void;
   setProblems(...problems: Health["problems"]): void;
-  setResume(resume: Awaited<ReturnType<NodeQueries["resume"]>>): void;
+  setResume(resume: Awaited<ReturnType<GatewayQueries["resume"]>>): void;
 }
 
 export function memoryNode(chain: Chain): MemoryNode {
@@ -40,7 +37,7 @@ export function memoryNode(chain: Chain): MemoryNode {
   let oldest = 0n;
   let problems: Health["problems"] = [];
   let refusal: SubmitOutcome | undefined;
-  let resume: Awaited<ReturnType<NodeQueries["resume"]>>;
+  let resume: Awaited<ReturnType<GatewayQueries["resume"]>>;
   const evidence: Evidence[] = [];
   const waiting: Transaction.Transaction[] = [];
   const listeners = new Set<(height: Height) => void>();
@@ -50,7 +47,7 @@ export function memoryNode(chain: Chain): MemoryNode {
     historySize = await HistoryTree.append(log, historySize, hashes);
   }
 
-  function transactionPlace(namespace: NamespaceId, hash: Hash): Awaited<ReturnType<NodeQueries["transaction"]>> {
+  function transactionPlace(namespace: NamespaceId, hash: Hash): Awaited<ReturnType<GatewayQueries["transaction"]>> {
     for (const { header, payload } of chain.blocks) {
       const part = payload.find((candidate) => candidate.namespace === namespace);
       const index = part?.envelopes.findIndex((envelope) => Transaction.hash({ envelope }) === hash) ?? -1;
@@ -79,7 +76,7 @@ export function memoryNode(chain: Chain): MemoryNode {
   const asBlock = (block: ChainBlock | undefined): FinalizedBlock | undefined =>
     block && { hash: block.hash, header: block.header, payloadBytes: Payload.encode(block.payload).length };
 
-  const queries: NodeQueries = {
+  const queries: GatewayQueries = {
     submit: (transaction) => Promise.resolve(submit(transaction)),
     transaction: (namespace, hash) => Promise.resolve(transactionPlace(namespace, hash)),
     status: () => {

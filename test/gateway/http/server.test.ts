@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
-import type { NodeQueries } from "../../../src/api/nodeQueries.ts";
+import type { GatewayQueries } from "../../../src/api/gatewayQueries.ts";
 import { encodeQuestion } from "../../../src/chain/question.ts";
 import { toHex } from "../../../src/codec/hex.ts";
 import { keccakHash } from "../../../src/crypto/hash.ts";
@@ -218,7 +218,7 @@ describe("reading", () => {
       await node.finalize();
     }
     const sized = async (payloadBytes: number): Promise<unknown> => {
-      const blockAt: NodeQueries["blockAt"] = async (height) => {
+      const blockAt: GatewayQueries["blockAt"] = async (height) => {
         const block = await gateway.queries.blockAt(height);
         return block && { ...block, payloadBytes };
       };

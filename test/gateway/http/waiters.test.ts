@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from "vitest";
 
-import type { NodeQueries } from "../../../src/api/nodeQueries.ts";
+import type { GatewayQueries } from "../../../src/api/gatewayQueries.ts";
 import * as Views from "../../../src/api/views.ts";
 import { TREES_MAX } from "../../../src/gateway/http/chainReader.ts";
 import { OCTETS } from "../../../src/gateway/http/routes.ts";
@@ -43,7 +43,7 @@ interface Served {
 async function serve(clock: Clock = systemClock): Promise<Served> {
   const node = memoryNode(new Chain([makeCommittee(1)]));
   let lookups = 0;
-  const place: NodeQueries["transaction"] = (namespace, hash) => {
+  const place: GatewayQueries["transaction"] = (namespace, hash) => {
     lookups += 1;
     return node.queries.transaction(namespace, hash);
   };
@@ -164,7 +164,7 @@ describe("clients that wait for their transaction", () => {
     const node = memoryNode(new Chain([makeCommittee(1)]));
     await node.queries.submit(transaction);
     let asked = 0;
-    const place: NodeQueries["transaction"] = async (namespace, hash) => {
+    const place: GatewayQueries["transaction"] = async (namespace, hash) => {
       const found = await node.queries.transaction(namespace, hash);
       asked += 1;
       if (asked === 1) await node.finalize();
