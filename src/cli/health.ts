@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 
-import { requestHealth, requestWarnings, askForMembers, type HealthAtHeight } from "../node/adminSocket.ts";
+import { requestHealth, requestWarnings, askForMembers, type HealthAtHeight } from "../node/admin/adminSocket.ts";
 import { setExitCode } from "../program/exit.ts";
 import { addJsonOption, report, table, type ReportOptions } from "./report.ts";
 

@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import { toHex } from "../codec/hex.ts";
 import { keyHash } from "../crypto/bls.ts";
 import { readClusterFile } from "../l1/deployment/clusterFile.ts";
-import { openBls } from "../node/openBls.ts";
+import { openBls } from "../node/setup/openBls.ts";
 import { readPasswordFile } from "../program/keystore.ts";
 import { busy } from "../program/terminal.ts";
 import * as Genesis from "../protocol/Genesis.ts";

@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 
 import type { ResumeRefusal } from "../api/resume.ts";
-import { AdminError, requestResumeSignature } from "../node/adminSocket.ts";
+import { AdminError, requestResumeSignature } from "../node/admin/adminSocket.ts";
 import { lineWidth, printNotice } from "../program/terminal.ts";
 import { confirm } from "./confirm.ts";
 import { addJsonOption, paragraphs, report, type ReportOptions } from "./report.ts";

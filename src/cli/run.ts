@@ -2,7 +2,7 @@ import { isBuiltin } from "node:module";
 
 import type { Command } from "commander";
 
-import { NODE_FIELDS, readNodeConfig } from "../node/nodeConfig.ts";
+import { NODE_FIELDS, readNodeConfig } from "../node/setup/nodeConfig.ts";
 import { addSettings, sourcesOf } from "../program/options.ts";
 import { ConfigError } from "../runtime/configError.ts";
 import { runNode } from "./runNode.ts";

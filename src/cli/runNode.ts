@@ -1,5 +1,5 @@
 import { createNode } from "../node/createNode.ts";
-import type { NodeConfig } from "../node/nodeConfig.ts";
+import type { NodeConfig } from "../node/setup/nodeConfig.ts";
 import { exitNow, setExitCode } from "../program/exit.ts";
 import { runUntilStopped } from "../program/service.ts";
 import { systemClock } from "../runtime/clock.ts";

@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 
-import { allowResume, readSignerConfig, runSigner, SIGNER_PROCESS_FIELDS } from "../node/signerProcess.ts";
+import { allowResume, readSignerConfig, runSigner, SIGNER_PROCESS_FIELDS } from "../node/setup/signerProcess.ts";
 import { addSettings, sourcesOf } from "../program/options.ts";
 import { runUntilStopped } from "../program/service.ts";
 import { addJsonOption, report, type ReportOptions } from "./report.ts";

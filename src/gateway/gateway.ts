@@ -1,5 +1,6 @@
 import { Registry } from "@prometheus-io/client";
 
+import { readPage } from "../api/pageFile.ts";
 import { payloadReader } from "../chain/payloadFiles.ts";
 import { listen } from "../http/listen.ts";
 import type { Clock } from "../runtime/clock.ts";
@@ -12,7 +13,6 @@ import { Follower } from "./follower.ts";
 import { createApi } from "./http/server.ts";
 import { measureLag } from "./lagMetrics.ts";
 import type { GatewaySettings, NodeLink } from "./link.ts";
-import { readPage } from "./pageFile.ts";
 import { createQueries } from "./queries.ts";
 import { readRunbook } from "./runbook.ts";
 

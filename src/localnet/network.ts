@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { readAddressBook, type AddressBook } from "../l1/deployment/addressBook.ts";
 import { readClusterFile } from "../l1/deployment/clusterFile.ts";
 import { createL1Client, type L1Client } from "../l1/rpc/l1Client.ts";
-import { openBls } from "../node/openBls.ts";
+import { openBls } from "../node/setup/openBls.ts";
 import type { ClusterConfig } from "../protocol/ClusterConfig.ts";
 import type { NamespaceId } from "../protocol/scalars.ts";
 import { systemClock } from "../runtime/clock.ts";

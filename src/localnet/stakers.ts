@@ -5,7 +5,7 @@ import { developmentTokenAt, stakeTableAt, type StakeTable } from "../l1/contrac
 import type { AddressBook } from "../l1/deployment/addressBook.ts";
 import type { RpcProvider } from "../l1/rpc/rpcProvider.ts";
 import { writeProfile } from "../l1/staking/profile.ts";
-import type { RegistrationFile } from "../node/registration.ts";
+import type { RegistrationFile } from "../node/setup/registration.ts";
 import { sleep, systemClock } from "../runtime/clock.ts";
 
 /** The ether that each account receives, far more than any fork charges it. */

@@ -6,7 +6,7 @@ import { Wallet, type Provider } from "ethers";
 import { toHex } from "../codec/hex.ts";
 import type { Bls } from "../crypto/bls.ts";
 import type { AddressBook } from "../l1/deployment/addressBook.ts";
-import { parseRegistrationFile, signRegistration, type RegistrationFile } from "../node/registration.ts";
+import { parseRegistrationFile, signRegistration, type RegistrationFile } from "../node/setup/registration.ts";
 import { sleep, systemClock } from "../runtime/clock.ts";
 import { systemRandom } from "../runtime/random.ts";
 import { createValidatorKeys } from "../signer/validatorKeys.ts";

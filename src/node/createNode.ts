@@ -33,18 +33,18 @@ import type { Signer, VotingKeys } from "../signer/signer.ts";
 import { replaceTransportKey } from "../signer/validatorKeys.ts";
 import { nodeFileSystem } from "../storage/nodeFileSystem.ts";
 import type { WriteAheadLog } from "../storage/writeAheadLog.ts";
-import { openAdminSocket, type AdminCommands } from "./adminSocket.ts";
-import { ClockWatch } from "./clockWatch.ts";
-import { createConsensusMetrics, measuredSigner } from "./consensusMetrics.ts";
+import { openAdminSocket, type AdminCommands } from "./admin/adminSocket.ts";
 import { Core } from "./core.ts";
-import { spawnGateway } from "./gatewayChild.ts";
-import { GatewayProcess } from "./gatewayProcess.ts";
-import { watchHealth, type HealthWatch, type OwnValidator } from "./health.ts";
-import { openNextTransportKey, openTransportKey, openVotingKeys } from "./identity.ts";
-import type { NodeConfig } from "./nodeConfig.ts";
-import { createNodeLink } from "./nodeLink.ts";
-import { registerNodeMetrics } from "./nodeMetrics.ts";
-import { openBls } from "./openBls.ts";
+import { ClockWatch } from "./health/clockWatch.ts";
+import { watchHealth, type HealthWatch, type OwnValidator } from "./health/health.ts";
+import { isBroken } from "./health/problems.ts";
+import { watchRegistration } from "./health/registrationWatch.ts";
+import { createConsensusMetrics, measuredSigner } from "./metrics/consensusMetrics.ts";
+import { registerNodeMetrics } from "./metrics/nodeMetrics.ts";
+import { storeSize } from "./metrics/storeSize.ts";
+import { openNextTransportKey, openTransportKey, openVotingKeys } from "./setup/identity.ts";
+import type { NodeConfig } from "./setup/nodeConfig.ts";
+import { openBls } from "./setup/openBls.ts";
 import {
   BLOCKS_DIRECTORY,
   INDEX_FILE,
@@ -54,12 +54,12 @@ import {
   openJournal,
   PAYLOADS_DIRECTORY,
   setAside,
-} from "./openStorage.ts";
-import { networkDecoder } from "./peerAddress.ts";
-import { isBroken } from "./problems.ts";
-import { watchRegistration } from "./registrationWatch.ts";
-import { SourceWatch } from "./sourceWatch.ts";
-import { storeSize } from "./storeSize.ts";
+} from "./setup/openStorage.ts";
+import { networkDecoder } from "./setup/peerAddress.ts";
+import { SourceWatch } from "./sources/sourceWatch.ts";
+import { spawnGateway } from "./supervisor/gatewayChild.ts";
+import { GatewayProcess } from "./supervisor/gatewayProcess.ts";
+import { createNodeLink } from "./supervisor/nodeLink.ts";
 
 export type Role = "validator" | "observer";
 

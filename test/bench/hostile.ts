@@ -16,14 +16,14 @@ import { fileURLToPath } from "node:url";
 
 import { InvalidArgumentError } from "commander";
 
+import { toHex } from "../../src/codec/hex.ts";
+import { createNativeBls } from "../../src/crypto/blsNative.ts";
 import { percentile } from "../../src/localnet/chainWatch.ts";
 import type { LocalNetwork } from "../../src/localnet/network.ts";
 import { untilReady, type LocalValidator } from "../../src/localnet/validators.ts";
-import { toHex } from "../../src/codec/hex.ts";
-import { createNativeBls } from "../../src/crypto/blsNative.ts";
 import { peerIdFromKey } from "../../src/network/transport.ts";
-import { requestHealth } from "../../src/node/adminSocket.ts";
-import { readKeys } from "../../src/node/identity.ts";
+import { requestHealth } from "../../src/node/admin/adminSocket.ts";
+import { readKeys } from "../../src/node/setup/identity.ts";
 import { NamespaceId } from "../../src/protocol/scalars.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import { sleep, systemClock } from "../../src/runtime/clock.ts";

@@ -19,7 +19,7 @@ import { BLOCKS_MAX } from "../../src/localnet/options.ts";
 import { createProcesses } from "../../src/localnet/processes.ts";
 import { createProgress } from "../../src/localnet/progress.ts";
 import { heightOf } from "../../src/localnet/scenario.ts";
-import { networkDecoder } from "../../src/node/peerAddress.ts";
+import { networkDecoder } from "../../src/node/setup/peerAddress.ts";
 import { whole } from "../../src/program/options.ts";
 import * as Genesis from "../../src/protocol/Genesis.ts";
 import { CommitteeId } from "../../src/protocol/scalars.ts";

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { OtherChainError } from "../../src/chain/chainStore.ts";
 import { ZERO_HASH } from "../../src/crypto/hash.ts";
 import { AddressBookError } from "../../src/l1/deployment/addressBook.ts";
-import { configured } from "../../src/node/identity.ts";
+import { configured } from "../../src/node/setup/identity.ts";
 import { SecretFileError } from "../../src/program/secretFile.ts";
 import { ConfigError } from "../../src/runtime/configError.ts";
 import { exitCodeOf } from "../../src/runtime/exitCode.ts";

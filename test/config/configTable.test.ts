@@ -6,7 +6,7 @@ import { afterAll, describe, expect, it } from "vitest";
 
 import { CONFIG_FILE_BYTES_MAX, ConfigError, flagName, readConfig, redacted } from "../../src/config/configTable.ts";
 import { integer, list, network, oneOf, text } from "../../src/config/fieldParsers.ts";
-import { NODE_FIELDS, readNodeConfig } from "../../src/node/nodeConfig.ts";
+import { NODE_FIELDS, readNodeConfig } from "../../src/node/setup/nodeConfig.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "crema-config-"));
 afterAll(() => {

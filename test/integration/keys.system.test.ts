@@ -3,6 +3,8 @@ import { join } from "node:path";
 
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
+import { createNativeBls } from "../../src/crypto/blsNative.ts";
+import { stakeTableAt } from "../../src/l1/contracts.ts";
 import type { Layout } from "../../src/localnet/layout.ts";
 import { L1_CHAIN_ID } from "../../src/localnet/localCluster.ts";
 import type { LocalNetwork } from "../../src/localnet/network.ts";
@@ -11,10 +13,8 @@ import { createProcesses, type Processes } from "../../src/localnet/processes.ts
 import { heightOf } from "../../src/localnet/scenario.ts";
 import { ROOT } from "../../src/localnet/tools.ts";
 import type { LocalValidator } from "../../src/localnet/validators.ts";
-import { createNativeBls } from "../../src/crypto/blsNative.ts";
-import { stakeTableAt } from "../../src/l1/contracts.ts";
-import { requestHealth } from "../../src/node/adminSocket.ts";
-import { signRegistration, type RegistrationFile } from "../../src/node/registration.ts";
+import { requestHealth } from "../../src/node/admin/adminSocket.ts";
+import { signRegistration, type RegistrationFile } from "../../src/node/setup/registration.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import { systemRandom } from "../../src/runtime/random.ts";
 import {

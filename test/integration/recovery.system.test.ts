@@ -5,11 +5,11 @@ import { DatabaseSync } from "node:sqlite";
 
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
+import * as Views from "../../src/api/views.ts";
 import { Archive } from "../../src/gateway/archive.ts";
 import { lightClientAt } from "../../src/l1/contracts.ts";
-import * as Views from "../../src/api/views.ts";
-import { requestHealth } from "../../src/node/adminSocket.ts";
-import { INDEX_FILE } from "../../src/node/openStorage.ts";
+import { requestHealth } from "../../src/node/admin/adminSocket.ts";
+import { INDEX_FILE } from "../../src/node/setup/openStorage.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import { sleep, systemClock } from "../../src/runtime/clock.ts";
 import { gatewayPid } from "../support/gatewayPid.ts";

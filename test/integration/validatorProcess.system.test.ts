@@ -10,7 +10,7 @@ import { startAnvil } from "../../src/localnet/anvil.ts";
 import { freePorts } from "../../src/localnet/ports.ts";
 import { ROOT } from "../../src/localnet/tools.ts";
 import { createNode } from "../../src/node/createNode.ts";
-import { readNodeConfig } from "../../src/node/nodeConfig.ts";
+import { readNodeConfig } from "../../src/node/setup/nodeConfig.ts";
 import { sleep, systemClock } from "../../src/runtime/clock.ts";
 import { needsOperator } from "../../src/runtime/exitCode.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";

@@ -13,7 +13,7 @@ import { L1_CHAIN_ID, localClusterConfig, SHORT_EPOCH_BLOCKS } from "../../src/l
 import { createProcesses, type Processes } from "../../src/localnet/processes.ts";
 import { createStakers, type Stakers } from "../../src/localnet/stakers.ts";
 import { buildContracts } from "../../src/localnet/tools.ts";
-import { signRegistration, type RegistrationFile } from "../../src/node/registration.ts";
+import { signRegistration, type RegistrationFile } from "../../src/node/setup/registration.ts";
 import type { ClusterConfig } from "../../src/protocol/ClusterConfig.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";

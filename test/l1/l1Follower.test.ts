@@ -8,7 +8,7 @@ import { LINKED_BLOCKS } from "../../src/l1/follower/linkedBlocks.ts";
 import type { L1Client } from "../../src/l1/rpc/l1Client.ts";
 import { isL1Unavailable } from "../../src/l1/rpc/l1Errors.ts";
 import { L1UnavailableError } from "../../src/l1/rpc/l1Errors.ts";
-import { networkDecoder } from "../../src/node/peerAddress.ts";
+import { networkDecoder } from "../../src/node/setup/peerAddress.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import { CommitteeId } from "../../src/protocol/scalars.ts";
 import { sleep, systemClock } from "../../src/runtime/clock.ts";

@@ -19,7 +19,7 @@ import { L1DataError } from "../../src/l1/rpc/l1Errors.ts";
 import { peersOf } from "../../src/mesh/committeePeers.ts";
 import { signNetworkField } from "../../src/network/networkField.ts";
 import { peerIdFromKey } from "../../src/network/transport.ts";
-import { networkDecoder } from "../../src/node/peerAddress.ts";
+import { networkDecoder } from "../../src/node/setup/peerAddress.ts";
 import type { Committee } from "../../src/protocol/Committee.ts";
 import { CommitteeId, ValidatorId } from "../../src/protocol/scalars.ts";
 

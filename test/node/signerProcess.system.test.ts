@@ -7,7 +7,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { createNativeBls } from "../../src/crypto/blsNative.ts";
 import { readClusterFile } from "../../src/l1/deployment/clusterFile.ts";
 import { localClusterConfig } from "../../src/localnet/localCluster.ts";
-import { readSignerConfig, runSigner } from "../../src/node/signerProcess.ts";
+import { readSignerConfig, runSigner } from "../../src/node/setup/signerProcess.ts";
 import * as Genesis from "../../src/protocol/Genesis.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
 import { systemRandom } from "../../src/runtime/random.ts";

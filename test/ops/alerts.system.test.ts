@@ -17,9 +17,9 @@ import { ZERO_HASH } from "../../src/crypto/hash.ts";
 import type { EngineObserver } from "../../src/engine/engine.ts";
 import { measureLag } from "../../src/gateway/lagMetrics.ts";
 import type { LightClientState } from "../../src/l1/follower/l1View.ts";
-import { createConsensusMetrics, measuredSigner } from "../../src/node/consensusMetrics.ts";
-import { registerNodeMetrics } from "../../src/node/nodeMetrics.ts";
-import type { NodeProblem } from "../../src/node/problems.ts";
+import type { NodeProblem } from "../../src/node/health/problems.ts";
+import { createConsensusMetrics, measuredSigner } from "../../src/node/metrics/consensusMetrics.ts";
+import { registerNodeMetrics } from "../../src/node/metrics/nodeMetrics.ts";
 import { createMetrics as createSignerMetrics, type Metrics as SignerMetrics } from "../../src/opstack/bond/metrics.ts";
 import {
   createMetrics as createSidecarMetrics,

@@ -13,11 +13,11 @@ import { createRemoteMetrics } from "../../relayer/metrics/remoteMetrics.ts";
 import { createApiMetrics } from "../../src/gateway/http/metrics.ts";
 import { measureLag } from "../../src/gateway/lagMetrics.ts";
 import { readRunbook } from "../../src/gateway/runbook.ts";
+import { NODE_PROBLEMS } from "../../src/node/health/problems.ts";
+import { createConsensusMetrics, measuredSigner } from "../../src/node/metrics/consensusMetrics.ts";
+import { registerNodeMetrics } from "../../src/node/metrics/nodeMetrics.ts";
 import { createMetrics as createSignerMetrics } from "../../src/opstack/bond/metrics.ts";
 import { createMetrics as createSidecarMetrics } from "../../src/opstack/sidecar/metrics.ts";
-import { createConsensusMetrics, measuredSigner } from "../../src/node/consensusMetrics.ts";
-import { NODE_PROBLEMS } from "../../src/node/problems.ts";
-import { registerNodeMetrics } from "../../src/node/nodeMetrics.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 import { metricsOf } from "./promql.ts";
 

@@ -1,7 +1,7 @@
 import fastify from "fastify";
 import { describe, expect, it, onTestFinished } from "vitest";
 
-import { readPage } from "../../src/gateway/pageFile.ts";
+import { readPage } from "../../src/api/pageFile.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import { chromium, startBrowser } from "./browser.ts";
 

@@ -17,7 +17,7 @@ import { readAddressBook, readRemoteBook } from "../../src/l1/deployment/address
 import { encodeEventFile, readEventFile } from "../../src/l1/follower/eventFile.ts";
 import { openChain } from "../../src/localnet/network.ts";
 import { SwapRecords } from "../../src/marketMaker/records.ts";
-import { parseRegistrationFile, signRegistration } from "../../src/node/registration.ts";
+import { parseRegistrationFile, signRegistration } from "../../src/node/setup/registration.ts";
 import { Checkpoints } from "../../src/opstack/chain/checkpoint.ts";
 import * as Draft from "../../src/opstack/chain/draft.ts";
 import { Height } from "../../src/protocol/scalars.ts";

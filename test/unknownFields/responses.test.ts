@@ -8,7 +8,7 @@ import * as z from "zod";
 import * as Views from "../../src/api/views.ts";
 import * as Wire from "../../src/api/wire.ts";
 import { keccakHash } from "../../src/crypto/hash.ts";
-import { askForMembers, openAdminSocket, requestHealth } from "../../src/node/adminSocket.ts";
+import { askForMembers, openAdminSocket, requestHealth } from "../../src/node/admin/adminSocket.ts";
 import { CommitteeId, Epoch, Height, NamespaceId, View, type Client, type Hash } from "../../src/sdk/index.ts";
 import { decodeRequest, decodeResponse, encodeRequest, encodeResponse } from "../../src/signer/remoteMessages.ts";
 import { startCluster, tampering, type Cluster } from "../sdk/cluster.ts";

@@ -15,8 +15,8 @@ import {
   type TypedDataField,
 } from "ethers";
 
+import { readPage } from "../../api/pageFile.ts";
 import type { Purpose } from "../../api/walletMessages.ts";
-import { readPage } from "../../gateway/pageFile.ts";
 import { sleep, systemClock, type CancelTimer, type Clock } from "../../runtime/clock.ts";
 import { BrowserWalletError } from "./error.ts";
 import { isRemote, openInBrowser } from "./openInBrowser.ts";

@@ -4,7 +4,7 @@ import type { Command } from "commander";
 
 import { fromHex } from "../../codec/hex.ts";
 import { ConfigError } from "../../config/configTable.ts";
-import { openBls } from "../../node/openBls.ts";
+import { openBls } from "../../node/setup/openBls.ts";
 import * as Draft from "../../opstack/chain/draft.ts";
 import * as Settings from "../../opstack/chain/settings.ts";
 import { survey, type Survey } from "../../opstack/chain/survey.ts";

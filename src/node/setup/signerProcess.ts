@@ -1,0 +1,125 @@
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+
+import * as z from "zod";
+
+import * as Scalar from "../../api/scalars.ts";
+import { ConfigError, readConfig, type Sources, type Table, type Values } from "../../config/configTable.ts";
+import { text } from "../../config/fieldParsers.ts";
+import { listen } from "../../http/listen.ts";
+import { readAddressBook } from "../../l1/deployment/addressBook.ts";
+import { checkDeployment, readClusterFile } from "../../l1/deployment/clusterFile.ts";
+import * as Genesis from "../../protocol/Genesis.ts";
+import type { Resume } from "../../protocol/Resume.ts";
+import { systemClock } from "../../runtime/clock.ts";
+import { messageOf, toError } from "../../runtime/errors.ts";
+import type { Logger } from "../../runtime/logger.ts";
+import { mayPass } from "../../runtime/mayPass.ts";
+import { systemRandom } from "../../runtime/random.ts";
+import { listenForNodes, type SignerListener } from "../../signer/signerAddress.ts";
+import { SignerService } from "../../signer/signerService.ts";
+import { writeFileDurably } from "../../storage/durableFile.ts";
+import { openOwnKeys, readSignerAddress } from "./identity.ts";
+import { NODE_FIELDS } from "./nodeConfig.ts";
+import { openBls } from "./openBls.ts";
+
+const { clusterFile, addressBook, keyDir, keyPasswordFile, signerSecretFile, logLevel } = NODE_FIELDS;
+
+/** The settings of a remote signer. */
+export const SIGNER_PROCESS_FIELDS = {
+  listen: {
+    env: "CREMA_SIGNER_LISTEN",
+    description: "Unix socket path or host:port to listen on for the validator's nodes",
+    parse: text(),
+  },
+  signerSecretFile,
+  keyDir,
+  keyPasswordFile,
+  clusterFile,
+  addressBook,
+  logLevel,
+} as const satisfies Table;
+
+export type SignerConfig = Values<typeof SIGNER_PROCESS_FIELDS>;
+
+export function readSignerConfig(from: Sources): SignerConfig {
+  return readConfig(SIGNER_PROCESS_FIELDS, [], from);
+}
+
+/** Signs for a validator's nodes until `signal` aborts. Rejects if the signing record cannot be written. */
+export async function runSigner(config: SignerConfig, logger: Logger, signal: AbortSignal): Promise<void> {
+  const cluster = readClusterFile(config.clusterFile);
+  const book = readAddressBook(config.addressBook);
+  checkDeployment(cluster, book);
+  const genesis = Genesis.hash(cluster);
+  const domain = { chainId: BigInt(cluster.l1ChainId), stakeTable: book.stakeTable, salt: genesis };
+  const address = await readSignerAddress("listen", config.listen, config.signerSecretFile);
+  const ports = { clock: systemClock, random: systemRandom, logger };
+  const keys = await openOwnKeys(config, { ...ports, domain, bls: await openBls() });
+  let fail: (error: Error) => void = () => undefined;
+  const ended = new Promise<void>((resolve, reject) => {
+    signal.addEventListener("abort", () => {
+      resolve();
+    });
+    fail = reject;
+  });
+  const service = new SignerService({
+    ...ports,
+    keys,
+    genesis,
+    isAllowed: (resume) => Promise.resolve(isAllowed(config.keyDir ?? "", resume, logger)),
+    onFatal: (error) => {
+      fail(toError(error));
+    },
+  });
+  let listener: SignerListener | undefined;
+  try {
+    const server = { listen: () => listenForNodes(address, (link) => service.accept(link), logger) };
+    listener = await ("path" in address
+      ? server.listen().catch((error: unknown) => {
+          if (mayPass(error)) throw error;
+          throw new ConfigError([`listen: cannot bind to ${config.listen}: ${messageOf(error)}`]);
+        })
+      : listen(server, { what: "the signer", host: address.host, port: address.port, settings: "listen" }));
+    const fields = (): { listen: string; keys: number } => ({ listen: config.listen, keys: keys.signers().length });
+    logger.info("started", fields());
+    let isReady = false;
+    const announce = (): void => {
+      // Local keys are on standby only if none of them can sign.
+      if (isReady || keys.isStandby()) return;
+      isReady = true;
+      logger.info("ready", fields());
+    };
+    keys.onChange(announce);
+    announce();
+    if (!signal.aborted) await ended;
+  } finally {
+    service.close();
+    await listener?.close();
+    await keys.close();
+  }
+}
+
+/** The file in the key directory with the resume that the operator has allowed. */
+const ALLOWED_RESUME = "allowed-resume.json";
+const allowed = z.object({ epoch: Scalar.epoch, block: Scalar.hash, committee: Scalar.committeeId });
+
+/** SIGN-11: authorizes the signer to sign a resume, replacing any earlier authorization. Nodes cannot do this. */
+export function allowResume(keyDirectory: string, request: z.input<typeof allowed>): void {
+  const parsed = allowed.safeParse(request);
+  if (!parsed.success) throw new ConfigError([z.prettifyError(parsed.error)]);
+  writeFileDurably(join(keyDirectory, ALLOWED_RESUME), `${JSON.stringify(request)}\n`, { mode: 0o600 });
+}
+
+function isAllowed(keyDirectory: string, { epoch, block, committee }: Resume, logger: Logger): boolean {
+  const path = join(keyDirectory, ALLOWED_RESUME);
+  if (!existsSync(path)) return false;
+  try {
+    const found = allowed.parse(JSON.parse(readFileSync(path, "utf8")));
+    return found.epoch === epoch && found.block === block && found.committee === committee;
+  } catch (error) {
+    // The file may belong to another user, for example root.
+    logger.error("cannot read the allowed resume", { path, error });
+    return false;
+  }
+}

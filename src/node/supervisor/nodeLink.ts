@@ -1,0 +1,67 @@
+import type { Registry } from "@prometheus-io/client";
+
+import type { Health, NodeStatus } from "../../api/health.ts";
+import { LONG_POLL_MS, type NodeLink } from "../../gateway/link.ts";
+import * as Header from "../../protocol/Header.ts";
+import type { Height } from "../../protocol/scalars.ts";
+import type { Clock } from "../../runtime/clock.ts";
+import type { Core, FinalBlocks } from "../core.ts";
+
+/** The maximum number of evidence entries per response. */
+const EVIDENCE_MAX = 100;
+/** How many finalizations stay in memory, so that a busy gateway does not have to read and hash their payloads. */
+const RECENT_MAX = 16;
+
+/** The node's side of the channel to its gateway. */
+export function createNodeLink(
+  core: Core,
+  clock: Clock,
+  registry: Registry,
+  health: (status: NodeStatus) => Health,
+): NodeLink & { close(): void } {
+  let recent: readonly FinalBlocks[] = [];
+  const waiting = new Set<() => void>();
+  const close = core.onFinal((final) => {
+    // After a resume, the earlier entries may belong to the abandoned branch.
+    const last = recent.at(-1)?.blocks.at(-1)?.header;
+    const isContinued = last !== undefined && final.blocks[0]?.header.parent === Header.hash(last);
+    recent = isContinued ? [...recent, final].slice(-RECENT_MAX) : [final];
+    for (const wake of waiting) wake();
+  });
+
+  /** Resolves after the next final block, or after `LONG_POLL_MS`. */
+  function nextBlock(): Promise<void> {
+    return new Promise((resolve) => {
+      const wake = (): void => {
+        cancel();
+        waiting.delete(wake);
+        resolve();
+      };
+      const cancel = clock.setTimer(LONG_POLL_MS, wake);
+      waiting.add(wake);
+    });
+  }
+
+  /** The newest blocks are in memory, and may not be stored yet. */
+  async function blocksFrom(from: Height): Promise<FinalBlocks> {
+    return recent.find(({ blocks }) => blocks.some(({ header }) => header.height === from)) ?? core.finalBlocks(from);
+  }
+
+  return {
+    poll: async (from, evidence) => {
+      let found = await blocksFrom(from);
+      if (found.blocks.length === 0) {
+        await nextBlock();
+        found = await blocksFrom(from);
+      }
+      const [entries, resume] = await Promise.all([core.evidence(evidence, EVIDENCE_MAX), core.resume()]);
+      const status = core.status();
+      return { ...found, evidence: entries, status, health: health(status), resume };
+    },
+    submit: (transaction, sender) => core.submit(transaction, sender),
+    committee: (id) => core.committee(id),
+    restorePayload: (height) => core.restorePayload(height),
+    metrics: () => registry.metrics(),
+    close,
+  };
+}

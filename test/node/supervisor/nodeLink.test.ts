@@ -1,0 +1,38 @@
+import { Registry } from "@prometheus-io/client";
+import { afterEach, expect, it } from "vitest";
+
+import { LONG_POLL_MS } from "../../../src/gateway/link.ts";
+import type { AppliedResume } from "../../../src/l1/follower/l1View.ts";
+import { createNodeLink } from "../../../src/node/supervisor/nodeLink.ts";
+import * as Header from "../../../src/protocol/Header.ts";
+import { CommitteeId, Epoch, Height } from "../../../src/protocol/scalars.ts";
+import { expectPresent } from "../../../src/runtime/assert.ts";
+import { isolatedCore, stopAll } from "../../engine/support/isolatedCore.ts";
+import { chainOf, finalize } from "../../engine/support/signedChain.ts";
+import { manualClock } from "../../support/manualClock.ts";
+
+afterEach(stopAll);
+
+it("RESUME-7: the gateway gets recent blocks from memory, but none that a resume has removed", async () => {
+  const resumes: AppliedResume[] = [];
+  const listeners = new Set<() => void>();
+  const onChange = (listener: () => void) => {
+    listeners.add(listener);
+    return () => listeners.delete(listener);
+  };
+  const { core, hear, wait } = await isolatedCore(3, { l1: { resumes: () => resumes, onChange } });
+  const clock = manualClock();
+  const link = createNodeLink(core, clock, new Registry(), () => ({ duty: "member", isVoting: true, problems: [] }));
+  const headers = chainOf(3);
+  for (const header of headers) await hear({ type: "certificate", certificate: finalize(header, [0, 1, 2]), header });
+  expect(await link.poll(Height(2n), 0)).toMatchObject({ blocks: [{ header: headers[1] }] });
+
+  const block = Header.hash(expectPresent(headers[0], "the first block"));
+  resumes.push({ epoch: Epoch(5n), block, committee: CommitteeId(1n), height: Height(1n) });
+  for (const listener of listeners) listener();
+  await wait(0);
+  const update = link.poll(Height(2n), 0);
+  await wait(0);
+  clock.advance(LONG_POLL_MS);
+  expect(await update).toMatchObject({ blocks: [], status: { height: 1n } });
+});
