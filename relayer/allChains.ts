@@ -1,5 +1,5 @@
 import { messageOf } from "../src/runtime/errors.ts";
-import type { HttpOptions } from "./http/server.ts";
+import type { Served } from "./http/server.ts";
 import type { Relayer } from "./relayer.ts";
 
 export type Operated = Pick<
@@ -8,11 +8,7 @@ export type Operated = Pick<
 >;
 
 /** Combines the L1 relayer and the relayers for other chains (keyed by chain id) behind one operator interface. */
-export function combineRelayers(
-  l1ChainId: bigint,
-  onL1: Operated,
-  others: ReadonlyMap<string, Operated>,
-): HttpOptions["relayer"] {
+export function combineRelayers(l1ChainId: bigint, onL1: Operated, others: ReadonlyMap<string, Operated>): Served {
   const all = [onL1, ...others.values()];
   return {
     checkReady: async () => {

@@ -4,10 +4,10 @@ import type { Logger } from "../src/runtime/logger.ts";
 import type { Ports } from "./assemble.ts";
 import type { RelayerConfig } from "./config.ts";
 import { toIntent } from "./duties/drafts.ts";
-import { txLimits } from "./relayer.ts";
 import { Rounds } from "./round.ts";
 import { createSources } from "./sources.ts";
 import { feesFor } from "./tx/feePolicy.ts";
+import { txLimits } from "./txLimits.ts";
 
 /**
  * Returns the calls that the relayer would make now, their simulation results and the current fee. Signs and

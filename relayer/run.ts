@@ -13,7 +13,7 @@ import { openBackend } from "./backends/open.ts";
 import { pathPrefixOf, warningsAbout, type RelayerConfig } from "./config.ts";
 import { dryRun } from "./dryRun.ts";
 import { readAdminToken, readDashboardPassword, restoreAdminToken } from "./http/secrets.ts";
-import { startHttp, type HttpOptions } from "./http/server.ts";
+import { startHttp, type Served } from "./http/server.ts";
 import { measuredSigner } from "./keys/measuredSigner.ts";
 import { openSigner } from "./keys/openSigner.ts";
 import { createMetrics, type Metrics } from "./metrics/metrics.ts";
@@ -121,7 +121,7 @@ function probesOf(config: RelayerConfig, { ports, remotes }: Chains, adminToken:
   ];
 }
 
-function withReadiness(control: HttpOptions["relayer"], readiness: Readiness): HttpOptions["relayer"] {
+function withReadiness(control: Served, readiness: Readiness): Served {
   return {
     ...control,
     checkReady: async () => {

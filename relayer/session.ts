@@ -1,6 +1,7 @@
 import { L1UnavailableError } from "../src/l1/rpc/l1Errors.ts";
 import type { Clock } from "../src/runtime/clock.ts";
 import type { Logger } from "../src/runtime/logger.ts";
+import type { Notifier } from "../src/runtime/notifier.ts";
 import type { Ports } from "./assemble.ts";
 import type { QueueBackend } from "./backends/backend.ts";
 import type { Failures } from "./failures.ts";
@@ -8,7 +9,6 @@ import { FenceLostError, localLock, takeRedisLock, type KeyLock } from "./tx/key
 import type { LevelStore } from "./tx/levelStore.ts";
 import { Outbox, OutboxBrokenError } from "./tx/outbox.ts";
 import { TxManager, type TxLimits, type TxObserver } from "./tx/txManager.ts";
-import type { Wakeup } from "./wakeup.ts";
 
 const SENDING = "sending transactions";
 const BROADCASTING = "broadcasting";
@@ -85,14 +85,23 @@ async function takeLock(options: SessionOptions, lowestFence: number): Promise<K
   return takeRedisLock({ redis: backend.redis, name, owner, ttlMs, clock, logger }, lowestFence);
 }
 
+export interface Pacing {
+  readonly pollMs: number;
+  readonly wakeup: Notifier;
+  readonly failures: Failures;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
 /** Runs the transaction manager every `pollMs`, or sooner if notified, until `stopped` or until the key is lost. */
 export async function runSession(
-  { manager }: Session,
+  { manager }: { readonly manager: Pick<TxManager, "tick"> },
   stopped: () => boolean,
-  options: { readonly pollMs: number; readonly wakeup: Wakeup; readonly failures: Failures; readonly logger: Logger },
+  { pollMs, wakeup, failures, clock, logger }: Pacing,
 ): Promise<void> {
-  const { pollMs, wakeup, failures, logger } = options;
   while (!stopped()) {
+    // A notification during the tick may come too late for it, and must not wait for the next poll.
+    const since = wakeup.count;
     try {
       await manager.tick();
       failures.succeeded(SENDING);
@@ -106,6 +115,6 @@ export async function runSession(
       if (error instanceof L1UnavailableError) logger.warn("L1 is not responding", { error: error.message });
       else logger.error("round failed", { error });
     }
-    await wakeup.wait(pollMs);
+    await wakeup.wait({ since, timeout: { clock, ms: pollMs } });
   }
 }

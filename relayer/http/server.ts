@@ -5,16 +5,28 @@ import { limitParsing } from "../../src/http/httpParsing.ts";
 import { listen } from "../../src/http/listen.ts";
 import type { Logger } from "../../src/runtime/logger.ts";
 import type { Metrics } from "../metrics/metrics.ts";
-import type { Relayer } from "../relayer.ts";
 import { isAuthorized } from "./auth.ts";
 import type { DashboardOptions } from "./dashboard.ts";
 
+/** What the routes ask of the relayers of all chains. */
+export interface Served {
+  /** Describes what the operator must do before the relayer can work, or returns undefined. */
+  need(): string | undefined;
+  /** Rejects with the reason if the relayer cannot do its work. */
+  checkReady(): Promise<void>;
+  isActive(): boolean;
+  /** Updates the gauges. */
+  measure(): Promise<void>;
+  status(): Promise<object>;
+  /** Returns how many jobs and transactions are retried. */
+  retry(): Promise<number>;
+  drain(on: boolean): Promise<void>;
+  /** Posts the newest block to one chain, or to all. Returns false if the relayer does not serve that chain. */
+  advance(chain: string | undefined): boolean;
+}
+
 export interface HttpOptions {
-  readonly relayer: Pick<Relayer, "need" | "checkReady" | "isActive" | "measure" | "retry" | "drain"> & {
-    status(): Promise<object>;
-    /** Posts the newest block to one chain, or to all. Returns false if the relayer does not serve that chain. */
-    advance(chain: string | undefined): boolean;
-  };
+  readonly relayer: Served;
   readonly metrics: Metrics;
   readonly logger: Logger;
   readonly host: string;
