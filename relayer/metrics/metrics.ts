@@ -1,6 +1,6 @@
 import { Counter, Gauge, Histogram, Registry } from "@prometheus-io/client";
 
-import type { EndpointHealth } from "../../src/l1/rpc/endpoints.ts";
+import type { EndpointHealth } from "../../src/l1/rpc/endpoint.ts";
 import { systemClock, type Clock } from "../../src/runtime/clock.ts";
 import { measureProcess } from "../../src/runtime/processMetrics.ts";
 import type { State } from "../duties/duty.ts";

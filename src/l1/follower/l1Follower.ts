@@ -1,11 +1,11 @@
 import type { Hash } from "../../crypto/hash.ts";
-import type { Lease } from "../../protocol/Lease.ts";
 import type * as Committee from "../../protocol/Committee.ts";
+import type { Lease } from "../../protocol/Lease.ts";
 import { FIRST_COMMITTEE, NO_COMMITTEE, type CommitteeId } from "../../protocol/scalars.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import { messageOf } from "../../runtime/errors.ts";
 import type { Logger } from "../../runtime/logger.ts";
-import type { EndpointHealth } from "../rpc/endpoints.ts";
+import type { EndpointHealth } from "../rpc/endpoint.ts";
 import { unlessDropped } from "../rpc/history.ts";
 import { isL1Unavailable } from "../rpc/l1Errors.ts";
 import { FinalizedState, type FinalizedStateOptions } from "./finalizedState.ts";
