@@ -1,12 +1,13 @@
 import { redacted } from "../src/config/configTable.ts";
-import { displayUrl, requestTo, urlBelow } from "../src/http/httpAddress.ts";
+import { displayUrl, urlBelow } from "../src/http/httpAddress.ts";
+import { sendRequest } from "../src/http/request.ts";
 import { exitNow, setExitCode } from "../src/program/exit.ts";
 import { runService } from "../src/program/service.ts";
 import { print, printNotice } from "../src/program/terminal.ts";
 import { systemClock } from "../src/runtime/clock.ts";
 import { EXIT_FAILURE, ExpectedError } from "../src/runtime/exitCode.ts";
 import { jsonLogger, type Logger } from "../src/runtime/logger.ts";
-import { aborted, timeLimit } from "../src/runtime/timeLimit.ts";
+import { aborted } from "../src/runtime/timeLimit.ts";
 import { TABLE, type RelayerConfig } from "./config.ts";
 import { findAdminToken } from "./http/secrets.ts";
 
@@ -16,6 +17,7 @@ import { findAdminToken } from "./http/secrets.ts";
 const STOP_MAX_MS = 20_000;
 /** `drain` waits for Redis and L1. */
 const REQUEST_TIMEOUT_MS = 30_000;
+const RESPONSE_BYTES_MAX = 16 * 1024 * 1024;
 
 /** No relayer responds at the configured address. */
 class NoAnswerError extends ExpectedError {
@@ -69,19 +71,17 @@ export async function ask(config: RelayerConfig, method: "GET" | "POST", path: s
   const host = config.httpHost.includes(":") ? `[${config.httpHost}]` : config.httpHost;
   const base = config.httpUrl ?? `http://${host}:${config.httpPort}`;
   const address = displayUrl(base);
-  const target = requestTo(urlBelow(base, path));
-  const headers = method === "POST" ? { authorization: `Bearer ${findAdminToken(config)}` } : target.headers;
-  const limit = timeLimit(systemClock, REQUEST_TIMEOUT_MS);
-  try {
-    const response = await fetch(target.url, { method, headers, signal: limit.signal }).catch((cause: unknown) => {
-      throw new NoAnswerError(`no relayer is responding at ${address}`, { cause });
-    });
-    const answer: unknown = await response.json().catch((cause: unknown) => {
-      throw new NoAnswerError(`the server at ${address} is not a relayer (HTTP ${response.status})`, { cause });
-    });
-    print(JSON.stringify(answer, null, 2));
-    if (!response.ok) setExitCode(EXIT_FAILURE);
-  } finally {
-    limit.end();
-  }
+  const post = method === "POST" && {
+    body: new Uint8Array(0),
+    headers: { authorization: `Bearer ${findAdminToken(config)}` },
+  };
+  const request = { url: urlBelow(base, path), timeoutMs: REQUEST_TIMEOUT_MS, responseBytesMax: RESPONSE_BYTES_MAX };
+  const response = await sendRequest({ ...request, ...post }).catch((cause: unknown) => {
+    throw new NoAnswerError(`no relayer is responding at ${address}`, { cause });
+  });
+  const answer = response.json();
+  if (answer === undefined)
+    throw new NoAnswerError(`the server at ${address} is not a relayer (HTTP ${response.status})`);
+  print(JSON.stringify(answer, null, 2));
+  if (!response.isOk) setExitCode(EXIT_FAILURE);
 }

@@ -1,25 +1,17 @@
 import { Command } from "commander";
 
-import { addChecks } from "./check.ts";
+import { addChecks, addHealth, addMembers, addStatus } from "./commands/checks.ts";
+import { addKeygen, addKeys } from "./commands/keys.ts";
+import { addMarketMaker } from "./commands/marketMaker.ts";
+import { addL1Snapshot, addResume, addRun, addSigner } from "./commands/node.ts";
+import { addOpOrder, addOpTags } from "./commands/opProxies.ts";
+import { addOpSidecar } from "./commands/opSidecar.ts";
+import { addOpSigner } from "./commands/opSigner.ts";
+import { addCommittee, addStake } from "./commands/stake.ts";
+import { addRegister, addSeat, addValidator } from "./commands/validator.ts";
 import { addExamples } from "./examples.ts";
-import { addHealth, addMembers } from "./health.ts";
-import { addKeygen } from "./keygen.ts";
-import { addKeys } from "./keys.ts";
-import { addL1Snapshot } from "./l1Snapshot.ts";
-import { addMarketMaker } from "./marketMaker.ts";
-import { addOpOrder, addOpTags } from "./opOrder.ts";
-import { addOpSidecar } from "./opSidecar.ts";
-import { addOpSigner } from "./opSigner.ts";
-import { addResume } from "./resume.ts";
-import { addRun } from "./run.ts";
-import { addSigner } from "./signer.ts";
-import { addCommittee } from "./staking/committee.ts";
-import { addRegister } from "./staking/register.ts";
-import { addSeat } from "./staking/seat.ts";
-import { addStake } from "./staking/stake.ts";
-import { addValidator } from "./staking/validator.ts";
-import { addStatus } from "./status.ts";
 
+/** Defines every command of `crema`. None of their code is loaded until it runs. */
 export function createProgram(): Command {
   const program = new Command("crema")
     .description("decentralized confirmation and sequencing layer for Ethereum L2 chains")

@@ -1,5 +1,7 @@
 import { createInterface } from "node:readline/promises";
 
+import { systemClock } from "../runtime/clock.ts";
+
 let isSpinning = false;
 
 /** Prints a line of a command's result. */
@@ -65,16 +67,18 @@ export async function busy<T>(what: string, work: Promise<T>, { json }: { readon
     return work;
   }
   isSpinning = true;
-  const startMs = performance.now();
-  const timer = setInterval(() => {
-    const elapsedMs = performance.now() - startMs;
+  const startMs = systemClock.monotonicMs();
+  const draw = (): void => {
+    const elapsedMs = systemClock.monotonicMs() - startMs;
     const frame = FRAMES[Math.floor(elapsedMs / FRAME_MS) % FRAMES.length] ?? "";
-    process.stderr.write(`${CLEAR_LINE}${frame} ${what} ${String(Math.floor(elapsedMs / 1_000))} s`);
-  }, FRAME_MS);
+    process.stderr.write(`${CLEAR_LINE}${frame} ${what} ${Math.floor(elapsedMs / 1_000)} s`);
+    cancel = systemClock.setTimer(FRAME_MS, draw);
+  };
+  let cancel = systemClock.setTimer(FRAME_MS, draw);
   try {
     return await work;
   } finally {
-    clearInterval(timer);
+    cancel();
     isSpinning = false;
     process.stderr.write(CLEAR_LINE);
   }

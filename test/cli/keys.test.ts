@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { Command } from "commander";
 import { expect, it } from "vitest";
 
-import { addKeys } from "../../src/cli/keys.ts";
+import { addKeys } from "../../src/cli/commands/keys.ts";
 import { createNativeBls } from "../../src/crypto/blsNative.ts";
 import { readClusterFile } from "../../src/l1/deployment/clusterFile.ts";
 import { localClusterConfig } from "../../src/localnet/localCluster.ts";

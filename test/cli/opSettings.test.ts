@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 
-import { changed } from "../../src/cli/opSidecar/settings.ts";
+import { changed } from "../../src/cli/opStack/settings.ts";
 import { toHash } from "../../src/crypto/hash.ts";
 import * as Settings from "../../src/opstack/chain/settings.ts";
 

@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 import { describe, expect, it } from "vitest";
 
-import { createToken } from "../../src/cli/format.ts";
+import { createToken } from "../../src/cli/output/format.ts";
 import { createProgram } from "../../src/cli/program.ts";
 import { l1Address, recipientAddress, percentage, tokenAmount } from "../../src/program/options.ts";
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 
-import { createToken } from "../../src/cli/format.ts";
+import { createToken } from "../../src/cli/output/format.ts";
 import { contractInterface } from "../../src/l1/contracts.ts";
 import { describeRevert, EXPLAINED_ERRORS, parseRevert } from "../../src/l1/revert.ts";
 

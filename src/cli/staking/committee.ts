@@ -1,42 +1,14 @@
-import type { Command } from "commander";
-
 import { atOneBlock } from "../../l1/rpc/atOneBlock.ts";
 import { busy } from "../../program/terminal.ts";
 import { MEMBER_BYTES } from "../../protocol/Committee.ts";
-import { iso, penalty, when } from "../format.ts";
-import { columns, report, table } from "../report.ts";
-import {
-  addL1Options,
-  withL1,
-  type Account,
-  type AccountOptions,
-  type L1Options,
-  type Readable,
-} from "./connection.ts";
+import { when } from "../../runtime/when.ts";
+import { iso, penalty } from "../output/format.ts";
+import { columns, report, table } from "../output/report.ts";
+import { withL1, type Account, type AccountOptions, type L1Options, type Readable } from "./connection.ts";
+import type { Plan } from "./plan.ts";
 import { validatorWithTerms } from "./terms.ts";
-import { addTransactionAction, type Plan } from "./transaction.ts";
-import { addValidatorOption } from "./validator.ts";
 
-/** `crema rotate`, `crema settle` and `crema seats`. Anyone can do this for the network; relayers do it automatically. */
-export function addCommittee(program: Command): void {
-  const rotation = program.command("rotate");
-  addTransactionAction(
-    rotation.description("create the next committee from the seats; anyone can do this once it is due"),
-    rotate,
-  );
-  const settlement = addValidatorOption(program.command("settle"));
-  addTransactionAction(
-    settlement.description(
-      "apply the penalty of a slashed validator; anyone can do this once the unbonding period is over",
-    ),
-    settle,
-  );
-  addL1Options(
-    program.command("seats").description("show who has a seat, and when the next committee can be created"),
-  ).action(seats);
-}
-
-async function rotate({ table: contract, token }: Account): Promise<Plan> {
+export async function rotate({ table: contract, token }: Account): Promise<Plan> {
   return {
     title: "Create the next committee from the seats",
     terms: [["you pay", "only the fee. Relayers also do this automatically"]],
@@ -53,7 +25,10 @@ async function rotate({ table: contract, token }: Account): Promise<Plan> {
   };
 }
 
-async function settle(account: Account, { validator: id }: AccountOptions & { validator: number }): Promise<Plan> {
+export async function settle(
+  account: Account,
+  { validator: id }: AccountOptions & { validator: number },
+): Promise<Plan> {
   const { table: contract, token } = account;
   const { validator } = await validatorWithTerms(account, id);
   return {
@@ -71,7 +46,7 @@ async function settle(account: Account, { validator: id }: AccountOptions & { va
   };
 }
 
-async function seats(options: L1Options): Promise<void> {
+export async function seats(options: L1Options): Promise<void> {
   await withL1(options, async (l1) => {
     const { token } = l1;
     const reading = atOneBlock(l1.client.provider, (blockTag) => readSeats(l1, blockTag));

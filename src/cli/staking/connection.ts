@@ -1,4 +1,3 @@
-import { Option, type Command } from "commander";
 import { isError, type BaseWallet, type Signer } from "ethers";
 
 import type { Hex } from "../../codec/hex.ts";
@@ -9,11 +8,11 @@ import { genuineCode } from "../../l1/deployment/contractCode.ts";
 import { CREATION_UNKNOWN, requireGenuineContracts } from "../../l1/deployment/genuineContracts.ts";
 import type { L1Client } from "../../l1/rpc/l1Client.ts";
 import { staking } from "../../l1/staking/staking.ts";
-import { httpUrl, l1Address, OptionError } from "../../program/options.ts";
+import { OptionError } from "../../program/options.ts";
 import { busy, printNotice } from "../../program/terminal.ts";
 import type { BrowserWallet } from "../browserWallet/browserWallet.ts";
-import { createToken, type Token } from "../format.ts";
-import { addJsonOption, type ReportOptions } from "../report.ts";
+import { createToken, type Token } from "../output/format.ts";
+import type { ReportOptions } from "../output/report.ts";
 
 /** Options of every command that reads L1. */
 export interface L1Options extends ReportOptions {
@@ -29,37 +28,6 @@ export interface AccountOptions extends L1Options {
   readonly stakeTable?: Hex;
   readonly yes?: boolean;
   readonly dryRun?: boolean;
-}
-
-export function addL1Options(command: Command): Command {
-  const book = new Option("--address-book <file>", "addresses of the network's contracts").env("CREMA_ADDRESS_BOOK");
-  const url = new Option("--l1-url <url>", "Ethereum endpoint").env("CREMA_L1_URL").argParser(httpUrl);
-  command.optionsGroup("Network:").addOption(book.makeOptionMandatory()).addOption(url.makeOptionMandatory());
-  return addJsonOption(command.optionsGroup("Output:"));
-}
-
-export function addAccountOptions(command: Command): Command {
-  const keyFile = "private key in hexadecimal, or encrypted JSON keystore; chmod 600";
-  command
-    .optionsGroup("Account:")
-    .addOption(new Option("--account-key-file <file>", keyFile).env("CREMA_ACCOUNT_KEY_FILE"))
-    .addOption(
-      new Option("--account-password-file <file>", "password of an encrypted keystore; chmod 600").env(
-        "CREMA_ACCOUNT_PASSWORD_FILE",
-      ),
-    )
-    .addOption(
-      new Option("--wallet <kind>", "use a browser wallet, or a hardware wallet connected to one").choices(["browser"]),
-    )
-    .optionsGroup("Safety:")
-    .option("--dry-run", "check and explain the transaction without signing it")
-    .option("--yes", "do not ask for confirmation, for scripts")
-    .option(
-      "--stake-table <address>",
-      "the stake table's address, from a source that you trust; allows contracts from another version of Crema",
-      l1Address,
-    );
-  return addL1Options(command);
 }
 
 export interface Readable {

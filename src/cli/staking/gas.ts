@@ -1,12 +1,12 @@
 import { hexlify, randomBytes } from "ethers";
 import { z } from "zod";
 
+import { quantity } from "../../codec/schemas.ts";
 import { explained } from "../../l1/account.ts";
 import { isL1Unavailable } from "../../l1/rpc/l1Errors.ts";
-import { quantity } from "../../codec/schemas.ts";
 import { allowanceOf, approvalOf, type Spending } from "../../l1/staking/allowance.ts";
 import type { Account } from "./connection.ts";
-import type { Call } from "./submission.ts";
+import type { Call } from "./plan.ts";
 
 /** The gas that a transaction needs can change before it is mined. */
 const MARGIN_PERCENT = 125n;

@@ -9,8 +9,8 @@ import { printNotice } from "../../program/terminal.ts";
 import { span } from "../../runtime/span.ts";
 import { BrowserWalletError } from "../browserWallet/error.ts";
 import type { Account } from "./connection.ts";
-import { NotMinedError, signed, submit, type Call, type Fee, type Waiting } from "./submission.ts";
-import type { Payment } from "./transaction.ts";
+import type { Call, Payment } from "./plan.ts";
+import { NotMinedError, signed, submit, type Fee, type Waiting } from "./submission.ts";
 
 /** One hour of L1 blocks. */
 const RECENT_BLOCKS = 300;

@@ -1,7 +1,5 @@
 import { readFileSync } from "node:fs";
 
-import { Option, type Command } from "commander";
-
 import { fromHex, toHex, type Hex } from "../../codec/hex.ts";
 import { ConfigError } from "../../config/configTable.ts";
 import { readAddressBook } from "../../l1/deployment/addressBook.ts";
@@ -9,15 +7,14 @@ import { decodeNetworkField } from "../../network/networkField.ts";
 import { readKeys } from "../../node/setup/identity.ts";
 import { openBls } from "../../node/setup/openBls.ts";
 import { parseRegistrationFile, signRegistration, type RegistrationFile } from "../../node/setup/registration.ts";
-import { percentage, recipientAddress } from "../../program/options.ts";
 import { busy } from "../../program/terminal.ts";
 import { messageOf } from "../../runtime/errors.ts";
 import { writeFileDurably } from "../../storage/durableFile.ts";
-import { percent } from "../format.ts";
-import { addJsonOption, report, type ReportOptions } from "../report.ts";
+import { percent } from "../output/format.ts";
+import { report, type ReportOptions } from "../output/report.ts";
 import type { Account, AccountOptions } from "./connection.ts";
+import type { Plan } from "./plan.ts";
 import { unbondingOf } from "./terms.ts";
-import { addTransactionAction, type Plan } from "./transaction.ts";
 
 interface SignOptions extends ReportOptions {
   readonly keyDir: string;
@@ -33,34 +30,7 @@ interface SendOptions extends AccountOptions {
   readonly commission: number;
 }
 
-/**
- * `crema register`. `sign` runs offline on the machine with the voting key, and `send` on the machine with the account. The two
- * keys need never be on the same machine.
- */
-export function addRegister(program: Command): void {
-  const register = program.command("register").description("register a validator on L1");
-  addJsonOption(register.command("sign"))
-    .description("sign a registration with the validator's keys; works offline")
-    .requiredOption("--key-dir <directory>", "keys of the validator (crema keygen)")
-    .requiredOption("--key-password-file <file>", "file whose first line is their password")
-    .requiredOption("--operator <address>", "L1 account that will register and manage the validator", recipientAddress)
-    .requiredOption("--address <multiaddr>", "where other nodes reach this validator, e.g. /dns4/v.example/tcp/7000")
-    .requiredOption("--address-book <file>", "addresses of the contracts")
-    .requiredOption("--out <file>", "registration to write")
-    .action(sign);
-  const send = register
-    .command("send")
-    .description("register with a signed registration, and deposit the bond")
-    .requiredOption("--registration <file>", "written by `register sign`")
-    .addOption(
-      new Option("--commission <percentage>", "your share of the validator's rewards")
-        .argParser(percentage)
-        .default(percentage("5%"), "5%"),
-    );
-  addTransactionAction(send, planRegistration);
-}
-
-async function sign(options: SignOptions): Promise<void> {
+export async function sign(options: SignOptions): Promise<void> {
   const { operator } = options;
   const book = readAddressBook(options.addressBook);
   const bls = await openBls();
@@ -108,7 +78,7 @@ function readText(path: string): string {
   }
 }
 
-async function planRegistration(account: Account, options: SendOptions): Promise<Plan> {
+export async function planRegistration(account: Account, options: SendOptions): Promise<Plan> {
   const { table, token, stakes, address } = account;
   const { key, keyHash, possession, network } = readRegistration(options.registration, account);
   const terms = await stakes.terms();

@@ -1,28 +1,13 @@
-import type { Command } from "commander";
-
 import { systemClock } from "../../runtime/clock.ts";
-import { when } from "../format.ts";
+import { when } from "../../runtime/when.ts";
 import type { Account, AccountOptions } from "./connection.ts";
-import { addTransactionAction, type Plan } from "./transaction.ts";
-import { addValidatorOption } from "./validator.ts";
+import type { Plan } from "./plan.ts";
 
 interface SeatOptions extends AccountOptions {
   readonly validator: number;
 }
 
-/** `crema seat`: joins the next committee, or leaves it. */
-export function addSeat(program: Command): void {
-  const seat = program
-    .command("seat")
-    .description("take or leave a seat; the next committee is created from the seats");
-  addTransactionAction(
-    addValidatorOption(seat.command("take").description("take a free seat, or the one with the least stake")),
-    take,
-  );
-  addTransactionAction(addValidatorOption(seat.command("leave").description("give up the seat")), leave);
-}
-
-async function take({ table }: Account, { validator: id }: SeatOptions): Promise<Plan> {
+export async function take({ table }: Account, { validator: id }: SeatOptions): Promise<Plan> {
   const nextMs = Number(await table.nextRotationAt()) * 1_000;
   const next = nextMs <= systemClock.wallMs() ? "soon" : `on ${when(nextMs)} at the earliest`;
   return {
@@ -41,7 +26,7 @@ async function take({ table }: Account, { validator: id }: SeatOptions): Promise
   };
 }
 
-async function leave({ table }: Account, { validator: id }: SeatOptions): Promise<Plan> {
+export async function leave({ table }: Account, { validator: id }: SeatOptions): Promise<Plan> {
   return {
     title: `Give up the seat of validator ${String(id)}`,
     terms: [["your node", "must run until a committee without the validator has taken over"]],

@@ -1,17 +1,14 @@
-import type { Command } from "commander";
 import { getAddress } from "ethers";
 
 import { TransactionError } from "../../l1/account.ts";
 import type { Ticket } from "../../l1/staking/stakeData.ts";
 import { dueOf, isOpen, sharesFor, SLIPPAGE, type Due } from "../../l1/staking/stakeRules.ts";
-import { l1Address, OptionError, recipientAddress, tokenAmount, whole } from "../../program/options.ts";
-import { iso, when, type Token } from "../format.ts";
-import { addL1Options, type Account, type AccountOptions, type Readable } from "./connection.ts";
-import { showStake } from "./stakeView.ts";
+import { OptionError } from "../../program/options.ts";
+import { when } from "../../runtime/when.ts";
+import { iso, type Token } from "../output/format.ts";
+import type { Account, AccountOptions, Readable } from "./connection.ts";
+import type { Plan } from "./plan.ts";
 import { commissionOf, validatorWithTerms, nameOf, now, payoutOf, riskOf, unbondingOf } from "./terms.ts";
-import { addTransactionAction, type Plan } from "./transaction.ts";
-
-export const ID_MAX = 999_999_999;
 
 interface PoolOptions extends AccountOptions {
   readonly validator: number;
@@ -28,55 +25,7 @@ interface TicketOptions extends AccountOptions {
   readonly ticket: number;
 }
 
-/** `crema stake`: the commands for delegators. */
-export function addStake(program: Command): void {
-  const stake = program.command("stake").description("delegate stake to a validator, and get it back");
-  addTransactionAction(pool(stake.command("delegate").description("stake tokens with a validator")), delegate);
-  const undelegate = stake
-    .command("undelegate")
-    .description("unstake tokens; you get a ticket that can be withdrawn after the unbonding period")
-    .requiredOption("--validator <number>", "number of the validator", whole(1, ID_MAX))
-    .option("--amount <tokens>", "how much, such as 1500.5", tokenAmount)
-    .option("--all", "the account's entire stake with this validator");
-  addTransactionAction(undelegate, planUndelegate);
-  addTransactionAction(
-    ticket(stake.command("withdraw").description("pay out a ticket to its owner; anyone can do this")),
-    withdraw,
-  );
-  const transfer = ticket(
-    stake.command("transfer-ticket").description("give a ticket to another account; cannot be undone"),
-  );
-  addTransactionAction(
-    transfer.requiredOption(
-      "--recipient <address>",
-      "the new owner; the address must have its checksum, a mix of capital and small letters",
-      recipientAddress,
-    ),
-    transferTicket,
-  );
-  addTransactionAction(
-    pool(stake.command("reward").description("give tokens to a validator and its delegators")),
-    reward,
-  );
-  addL1Options(
-    stake
-      .command("show")
-      .description("show the stakes and tickets of an account")
-      .requiredOption("--owner <address>", "the account", l1Address),
-  ).action(showStake);
-}
-
-function pool(command: Command): Command {
-  return command
-    .requiredOption("--validator <number>", "validator number, from `validator list`", whole(1, ID_MAX))
-    .requiredOption("--amount <tokens>", "how much, such as 1500.5", tokenAmount);
-}
-
-function ticket(command: Command): Command {
-  return command.requiredOption("--ticket <number>", "number from `undelegate` or `show`", whole(1, ID_MAX));
-}
-
-async function delegate(account: Account, options: PoolOptions): Promise<Plan> {
+export async function delegate(account: Account, options: PoolOptions): Promise<Plan> {
   const { table, token, stakes } = account;
   const id = options.validator;
   const amount = token.parse(options.amount);
@@ -118,7 +67,7 @@ async function delegate(account: Account, options: PoolOptions): Promise<Plan> {
   };
 }
 
-async function planUndelegate(account: Account, options: UndelegateOptions): Promise<Plan> {
+export async function planUndelegate(account: Account, options: UndelegateOptions): Promise<Plan> {
   const { table, token, address } = account;
   const id = options.validator;
   if ((options.amount === undefined) === (options.all !== true)) throw new OptionError("pass either --amount or --all");
@@ -174,7 +123,7 @@ function slashTerms({ amount }: Ticket, due: Due, token: Token): Plan["terms"] {
   return due.amount === amount ? [] : [["slashed", `it was originally worth ${token.show(amount)}`]];
 }
 
-async function withdraw(account: Account, options: TicketOptions): Promise<Plan> {
+export async function withdraw(account: Account, options: TicketOptions): Promise<Plan> {
   const { table, token } = account;
   const found = await ticketOf(account, options.ticket);
   const { validator, terms } = await validatorWithTerms(account, found.id);
@@ -195,7 +144,7 @@ async function withdraw(account: Account, options: TicketOptions): Promise<Plan>
   };
 }
 
-async function transferTicket(
+export async function transferTicket(
   account: Account,
   options: TicketOptions & { readonly recipient: string },
 ): Promise<Plan> {
@@ -230,7 +179,7 @@ async function transferTicket(
   };
 }
 
-async function reward(account: Account, options: PoolOptions): Promise<Plan> {
+export async function reward(account: Account, options: PoolOptions): Promise<Plan> {
   const { table, token } = account;
   const id = options.validator;
   const amount = token.parse(options.amount);

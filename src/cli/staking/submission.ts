@@ -14,17 +14,11 @@ import { describeError } from "../../program/failure.ts";
 import { busy, printNotice } from "../../program/terminal.ts";
 import { systemClock } from "../../runtime/clock.ts";
 import { aborted } from "../../runtime/timeLimit.ts";
-import { NotConfirmedError } from "../confirm.ts";
-import type { ReportOptions } from "../report.ts";
+import { NotConfirmedError } from "../output/confirm.ts";
+import type { ReportOptions } from "../output/report.ts";
 import type { Account } from "./connection.ts";
 import { withMargin } from "./gas.ts";
-
-export interface Call {
-  readonly to: string;
-  readonly data: string;
-  /** Replaces the estimate, in a browser wallet too. */
-  readonly gasLimit?: bigint;
-}
+import type { Call } from "./plan.ts";
 
 /** When to warn that a transaction is slow. With a block every 12 seconds, most are mined much sooner. */
 const LONG_MS = 60_000;

@@ -3,7 +3,8 @@ import { cut, fullPenaltyFrom, highestPenalty, WAD, type Due } from "../../l1/st
 import { OptionError } from "../../program/options.ts";
 import { systemClock } from "../../runtime/clock.ts";
 import { span } from "../../runtime/span.ts";
-import { penalty, percent, when, type Token } from "../format.ts";
+import { when } from "../../runtime/when.ts";
+import { penalty, percent, type Token } from "../output/format.ts";
 import type { Readable } from "./connection.ts";
 
 /** Throws if there is no such validator. */

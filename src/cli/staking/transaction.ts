@@ -1,63 +1,30 @@
-import type { Command } from "commander";
-import { BaseWallet, formatEther, type Signature, type TransactionReceipt } from "ethers";
+import { BaseWallet, formatEther, type TransactionReceipt } from "ethers";
 
 import { explained, TransactionError } from "../../l1/account.ts";
 import { contractInterface } from "../../l1/contracts.ts";
+import { onSignals, STOP_SIGNALS } from "../../program/signals.ts";
 import { busy, printNotice, lineWidth } from "../../program/terminal.ts";
 import { systemClock, type CancelTimer } from "../../runtime/clock.ts";
-import { confirm } from "../confirm.ts";
-import { ether } from "../format.ts";
-import { paragraphs, report, type Report } from "../report.ts";
-import { addAccountOptions, withAccount, type Account, type AccountOptions } from "./connection.ts";
+import { confirm } from "../output/confirm.ts";
+import { ether } from "../output/format.ts";
+import { paragraphs, report, type Report } from "../output/report.ts";
+import { withAccount, type Account, type AccountOptions } from "./connection.ts";
 import { quoteCall, quotePayment } from "./gas.ts";
 import { earlierPayment, pay, requireTokens, spendingOf } from "./payment.ts";
-import { submit, type Call, type Fee } from "./submission.ts";
+import type { EventValues, Plan, Planner } from "./plan.ts";
+import { submit, type Fee } from "./submission.ts";
 
-const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 /** Signals within this time count as one. Under npm, a Ctrl-C arrives twice: from the terminal, and forwarded. */
 const REPEAT_MS = 1_000;
 
-/** A transaction with the explanation that the user confirms. */
-export interface Plan {
-  readonly title: string;
-  /** The facts to show the user, as pairs of a short label and a sentence. */
-  readonly terms: readonly (readonly [string, string])[];
-  readonly call: Call;
-  /** Tokens that the stake table takes from the account. */
-  readonly payment?: Payment;
-  /** The phrase that the user must type to confirm an irreversible transaction. */
-  readonly phrase?: string;
-  /** The stake table event that reports the result. */
-  readonly event: string;
-  readonly done: (event: EventValues) => Report | Promise<Report>;
-}
-
-export interface Payment {
-  readonly amount: bigint;
-  /** The same call with a permit, if the contract supports it. */
-  readonly withPermit?: (deadline: number, signature: Signature) => Promise<Call>;
-}
-
-/** Values of an event, by name. */
-export type EventValues = (name: string) => string;
-
-interface Planner {
-  /** The options are those that the command declares. */
-  plan(account: Account, options: AccountOptions): Promise<Plan>;
-}
-
-/** Makes a command send a transaction, after checking and explaining it and asking for confirmation. */
-export function addTransactionAction(command: Command, planOf: Planner["plan"]): void {
-  addAccountOptions(command).action(async (options: AccountOptions) => {
-    report(
-      options,
-      await withAccount(options, async (account) => {
-        const planning = explained(planOf(account, options), account.token.exact);
-        const { text, value } = await execute(account, options, await busy("Querying Ethereum", planning, options));
-        return { text, value: account.warning === undefined ? value : { ...value, warnings: [account.warning] } };
-      }),
-    );
+/** Checks and explains a command's transaction, asks for confirmation, sends it, and prints the result. */
+export async function sendTransaction<O extends AccountOptions>(planOf: Planner<O>, options: O): Promise<void> {
+  const result = await withAccount(options, async (account) => {
+    const planning = explained(planOf(account, options), account.token.exact);
+    const { text, value } = await execute(account, options, await busy("Querying Ethereum", planning, options));
+    return { text, value: account.warning === undefined ? value : { ...value, warnings: [account.warning] } };
   });
+  report(options, result);
 }
 
 async function execute(account: Account, options: AccountOptions, plan: Plan): Promise<Report> {
@@ -96,19 +63,21 @@ async function untilStopped<T>(work: (stop: AbortSignal) => Promise<T>): Promise
   let cancel: CancelTimer | undefined;
   const stop = (): void => {
     if (control.signal.aborted) return;
-    cancel = systemClock.setTimer(REPEAT_MS, () => process.off("SIGINT", stop).off("SIGTERM", stop));
+    cancel = systemClock.setTimer(REPEAT_MS, releaseStops);
     control.abort();
   };
   // If the terminal is closed, a failed write must not crash the process before it has revoked an approval.
   const ignore = (): void => undefined;
   process.stderr.on("error", ignore);
-  for (const signal of SIGNALS) process.on(signal, stop);
+  const releaseStops = onSignals(STOP_SIGNALS, stop);
+  const releaseHangUp = onSignals(["SIGHUP"], stop);
   try {
     return await work(control.signal);
   } finally {
     cancel?.();
     process.stderr.off("error", ignore);
-    for (const signal of SIGNALS) process.off(signal, stop);
+    releaseStops();
+    releaseHangUp();
   }
 }
 

@@ -1,16 +1,12 @@
-import type { Command } from "commander";
 import { getAddress } from "ethers";
 
 import type { Hex } from "../../codec/hex.ts";
-import { percentage, recipientAddress, whole } from "../../program/options.ts";
-import { percent, iso, when } from "../format.ts";
-import { addL1Options, type Account, type AccountOptions } from "./connection.ts";
-import { addProfile } from "./profile.ts";
+import { when } from "../../runtime/when.ts";
+import { percent, iso } from "../output/format.ts";
+import type { Account, AccountOptions } from "./connection.ts";
+import type { Plan } from "./plan.ts";
 import { networkTerms, readRegistration } from "./register.ts";
-import { ID_MAX } from "./stake.ts";
 import { commissionOf, validatorWithTerms, nameOf, now, unbondingOf } from "./terms.ts";
-import { addTransactionAction, type Plan } from "./transaction.ts";
-import { listValidators, ORDERS, showValidator } from "./validatorView.ts";
 
 interface Options extends AccountOptions {
   readonly validator: number;
@@ -19,51 +15,10 @@ interface RegistrationOptions extends Options {
   readonly registration: string;
 }
 
-/** `crema validator`: shows validators and lets operators manage their own. */
-export function addValidator(program: Command): void {
-  const validator = program.command("validator").description("show validators, and manage your own");
-  const order = `sort by ${ORDERS.join(", ")}`;
-  addL1Options(
-    validator.command("list").description("list all validators").option("--sort <column>", order, "stake"),
-  ).action(listValidators);
-  addL1Options(addValidatorOption(validator.command("show").description("show one validator"))).action(showValidator);
-  const commission = addValidatorOption(validator.command("set-commission"))
-    .description("lower your commission immediately, or raise it after the unbonding period")
-    .requiredOption("--commission <percentage>", "your share of the rewards, such as 5%", percentage);
-  addTransactionAction(commission, setCommission);
-  const announcement = addValidatorOption(validator.command("announce"))
-    .description("change the address at which other nodes reach the validator")
-    .requiredOption("--registration <file>", "written by `register sign` with the new address");
-  addTransactionAction(announcement, announce);
-  addProfile(addValidatorOption(validator.command("set-profile")));
-  const key = addValidatorOption(validator.command("set-key"))
-    .description("switch to a new voting key, starting with the next committee")
-    .requiredOption("--registration <file>", "written by `register sign` with the new keys");
-  addTransactionAction(key, setKey);
-  const offering = addValidatorOption(validator.command("offer"))
-    .description("offer the validator to another L1 account, which has to accept it")
-    .requiredOption("--to <address>", "the new operator's account", recipientAddress);
-  addTransactionAction(offering, offer);
-  const accepting = addValidatorOption(validator.command("accept"))
-    .description("manage a validator that was offered to this account")
-    .requiredOption("--registration <file>", "written by `register sign` for this account");
-  addTransactionAction(accepting, accept);
-  addTransactionAction(
-    addValidatorOption(validator.command("exit").description("exit permanently, to get the bond back")),
-    exit,
-  );
-  const bond = addValidatorOption(validator.command("withdraw-bond"));
-  addTransactionAction(
-    bond.description("return an exited validator's bond to its operator; anyone can do this"),
-    withdrawBond,
-  );
-}
-
-export function addValidatorOption(command: Command): Command {
-  return command.requiredOption("--validator <number>", "validator number, from `validator list`", whole(1, ID_MAX));
-}
-
-async function setCommission(account: Account, options: Options & { readonly commission: number }): Promise<Plan> {
+export async function setCommission(
+  account: Account,
+  options: Options & { readonly commission: number },
+): Promise<Plan> {
   const { validator: id, commission } = options;
   const { validator, terms } = await validatorWithTerms(account, id);
   const next = percent(commission / 10_000);
@@ -91,7 +46,7 @@ async function setCommission(account: Account, options: Options & { readonly com
   };
 }
 
-async function announce(account: Account, { validator: id, registration }: RegistrationOptions): Promise<Plan> {
+export async function announce(account: Account, { validator: id, registration }: RegistrationOptions): Promise<Plan> {
   const { network } = readRegistration(registration, account);
   return {
     title: `Announce the address and transport key of validator ${String(id)}`,
@@ -108,7 +63,7 @@ async function announce(account: Account, { validator: id, registration }: Regis
   };
 }
 
-async function setKey(account: Account, { validator: id, registration }: RegistrationOptions): Promise<Plan> {
+export async function setKey(account: Account, { validator: id, registration }: RegistrationOptions): Promise<Plan> {
   const { key, keyHash, possession } = readRegistration(registration, account);
   const { terms } = await validatorWithTerms(account, id);
   return {
@@ -126,7 +81,7 @@ async function setKey(account: Account, { validator: id, registration }: Registr
   };
 }
 
-async function offer(account: Account, options: Options & { readonly to: Hex }): Promise<Plan> {
+export async function offer(account: Account, options: Options & { readonly to: Hex }): Promise<Plan> {
   const { validator: id } = options;
   const to = getAddress(options.to);
   const { validator, terms } = await validatorWithTerms(account, id);
@@ -149,7 +104,7 @@ async function offer(account: Account, options: Options & { readonly to: Hex }):
   };
 }
 
-async function accept(account: Account, { validator: id, registration }: RegistrationOptions): Promise<Plan> {
+export async function accept(account: Account, { validator: id, registration }: RegistrationOptions): Promise<Plan> {
   const { network } = readRegistration(registration, account);
   const { terms } = await validatorWithTerms(account, id);
   return {
@@ -171,7 +126,7 @@ async function accept(account: Account, { validator: id, registration }: Registr
   };
 }
 
-async function exit(account: Account, { validator: id }: Options): Promise<Plan> {
+export async function exit(account: Account, { validator: id }: Options): Promise<Plan> {
   const { terms, validator } = await validatorWithTerms(account, id);
   const fromMs = now(terms) + terms.unbondingMs;
   const others = account.token.show(validator.stake - validator.own);
@@ -193,7 +148,7 @@ async function exit(account: Account, { validator: id }: Options): Promise<Plan>
   };
 }
 
-async function withdrawBond(account: Account, { validator: id }: Options): Promise<Plan> {
+export async function withdrawBond(account: Account, { validator: id }: Options): Promise<Plan> {
   const { table, token } = account;
   const { validator, terms } = await validatorWithTerms(account, id);
   return {

@@ -7,10 +7,12 @@ import { OptionError } from "../../program/options.ts";
 import { busy } from "../../program/terminal.ts";
 import { systemClock } from "../../runtime/clock.ts";
 import { aborted, timeLimit } from "../../runtime/timeLimit.ts";
-import { iso, penalty, percent, when, type Token } from "../format.ts";
-import { columns, table } from "../report.ts";
+import { when } from "../../runtime/when.ts";
+import { iso, penalty, percent, type Token } from "../output/format.ts";
+import { columns, table } from "../output/report.ts";
 import { withL1, type L1Options, type Readable } from "./connection.ts";
 import { commissionOf, slashOf } from "./terms.ts";
+import { ORDER, ORDERS } from "./validatorOrder.ts";
 import { reportWithWarnings } from "./warnings.ts";
 
 /** Some endpoints take minutes to list a month of payments. After this timeout, the list is shown without yields. */
@@ -19,17 +21,6 @@ const TOO_SLOW: YieldEstimate = {
   yields: undefined,
   gap: "the Ethereum endpoint takes too long to list a month of events: use a faster one",
 };
-
-type Order = (yields: Yields) => (validator: Validator) => number;
-
-/** Sort keys. The largest comes first. */
-const ORDER: Readonly<Record<string, Order>> = {
-  stake: () => (validator) => Number(validator.stake),
-  own: () => (validator) => Number(validator.own),
-  commission: () => (validator) => -Math.max(validator.commission, validator.rise?.commission ?? 0),
-  yield: (yields) => (validator) => yields[validator.id] ?? 0,
-};
-export const ORDERS: readonly string[] = Object.keys(ORDER);
 
 /** `crema validator list`. Validators that no longer accept stake come last. */
 export async function listValidators(options: L1Options & { readonly sort: string }): Promise<void> {
@@ -112,7 +103,7 @@ export async function showValidator(options: L1Options & { readonly validator: n
 }
 
 async function yieldsOf({ stakes }: Readable): Promise<YieldEstimate> {
-  const limit = timeLimit(systemClock, YIELDS_MS, new AbortController().signal);
+  const limit = timeLimit(systemClock, YIELDS_MS);
   try {
     const reading = Promise.all([stakes.yields(), stakes.yieldsGap()]).then(([yields, gap]) => ({ yields, gap }));
     return await Promise.race([reading, aborted(limit.signal).then(() => TOO_SLOW)]);

@@ -1,5 +1,5 @@
 import { printNotice } from "../../program/terminal.ts";
-import { report, type Report, type ReportOptions } from "../report.ts";
+import { report, type Report, type ReportOptions } from "../output/report.ts";
 
 /** Prints a result, and then what it lacks. With `--json`, the result lists the warnings too, if there are any. */
 export function reportWithWarnings(options: ReportOptions, { text, value }: Report, warnings: readonly string[]): void {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 
-import { describeHealth } from "../../../src/cli/health.ts";
+import { describeHealth } from "../../../src/cli/node/health.ts";
 import { ZERO_HASH } from "../../../src/crypto/hash.ts";
 import { peerIdFromKey, type DisconnectReason } from "../../../src/network/transport.ts";
 import { STALE_MS } from "../../../src/node/health/chainFindings.ts";

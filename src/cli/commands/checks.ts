@@ -1,0 +1,53 @@
+import type { Command } from "commander";
+
+import { NODE_FIELDS } from "../../node/setup/nodeConfig.ts";
+import { lazy } from "../../program/lazy.ts";
+import { addSettings } from "../../program/options.ts";
+import { EXIT_NEEDS_OPERATOR, EXIT_NOT_READY } from "../node/healthCodes.ts";
+import { addJsonOption } from "./sharedOptions.ts";
+
+/** `crema status`. */
+export function addStatus(program: Command): void {
+  program
+    .command("status")
+    .description("show the status of a running node")
+    .option("--api-url <url>", "base address of its HTTP API", "http://127.0.0.1:8080")
+    .option("--json", "print the response as JSON")
+    .action(lazy(async () => (await import("../node/status.ts")).showStatus));
+}
+
+/** `crema health` queries the node directly, because users can overload its gateway. */
+export function addHealth(program: Command): void {
+  addJsonOption(program.command("health"))
+    .description("check whether the running node is ready, and show what to do if it is not")
+    .requiredOption("--data-dir <directory>", "data directory of the running node")
+    .option("--live", "also succeed while the node is starting, catching up or waiting for others")
+    .addHelpText("after", EXIT_CODES)
+    .action(lazy(async () => (await import("../node/health.ts")).showHealth));
+}
+
+const EXIT_CODES = `
+Exit codes:
+  0  the node is ready
+  1  it is not responding: restart it
+  ${String(EXIT_NOT_READY)}  it is not ready yet, or is waiting for other nodes
+  ${String(EXIT_NEEDS_OPERATOR)}  it needs your attention: waiting or restarting will not help`;
+
+/** `crema members` lists the addresses that a firewall must allow to reach the validator port. */
+export function addMembers(program: Command): void {
+  addJsonOption(program.command("members"))
+    .description("list the addresses of the other validators, and whether the running node is connected to them")
+    .requiredOption("--data-dir <directory>", "data directory of the running node")
+    .action(lazy(async () => (await import("../node/health.ts")).showMembers));
+}
+
+/** `crema genesis` and `crema config` check configuration files. */
+export function addChecks(program: Command): void {
+  addJsonOption(program.command("genesis"))
+    .description("check a cluster config and print its genesis hash")
+    .requiredOption("--cluster-file <file>", "cluster config")
+    .option("--address-book <file>", "also check that these contracts belong to it")
+    .action(lazy(async () => (await import("../node/check.ts")).checkGenesis));
+  const config = program.command("config").description("check a node's configuration and print it without secrets");
+  addSettings(config, NODE_FIELDS).action(lazy(async () => (await import("../node/check.ts")).checkConfig));
+}

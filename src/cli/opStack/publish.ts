@@ -1,0 +1,108 @@
+import { readFileSync } from "node:fs";
+
+import { fromHex } from "../../codec/hex.ts";
+import { hexPattern } from "../../codec/schemas.ts";
+import { ConfigError } from "../../config/configTable.ts";
+import { openBls } from "../../node/setup/openBls.ts";
+import * as Draft from "../../opstack/chain/draft.ts";
+import * as Settings from "../../opstack/chain/settings.ts";
+import { survey, type Survey } from "../../opstack/chain/survey.ts";
+import { ask, canAsk, printNotice } from "../../program/terminal.ts";
+import { systemClock } from "../../runtime/clock.ts";
+import { messageOf } from "../../runtime/errors.ts";
+import type { Client } from "../../sdk/client.ts";
+import { clientFromNetworkFile, readNetworkFile } from "../../sdk/networkFile.ts";
+import { writeFileDurably } from "../../storage/durableFile.ts";
+import { report, type ReportOptions } from "../output/report.ts";
+import { readKeyFile } from "./keyFile.ts";
+
+/** Options of every command that publishes settings. */
+export interface PublishOptions extends ReportOptions {
+  readonly network?: string;
+  readonly owner?: string;
+  readonly ownerKey?: string;
+  readonly out?: string;
+  readonly yes?: boolean;
+}
+
+/** The settings were submitted, but different ones took effect. */
+class PublicationError extends Error {
+  override readonly name = "PublicationError";
+}
+
+export async function ownerOf({ owner, ownerKey }: PublishOptions): Promise<Uint8Array> {
+  if (ownerKey !== undefined) return (await readKeyFile(ownerKey)).publicKey;
+  if (owner === undefined) throw new ConfigError(["pass --owner-key, or --owner to sign on another machine"]);
+  if (!hexPattern({ bytes: 32, isLowerCase: true }).test(owner))
+    throw new ConfigError(["owner must be 0x and 64 hexadecimal digits"]);
+  return fromHex(owner);
+}
+
+export async function openNetwork({
+  network,
+}: PublishOptions): Promise<{ client: Client; genesis: Draft.Draft["chain"]["genesis"] }> {
+  if (network === undefined) throw new ConfigError(["network is missing: pass --network"]);
+  return {
+    client: await clientFromNetworkFile(network, { bls: await openBls() }),
+    genesis: readNetworkFile(network).genesisHash,
+  };
+}
+
+export function readDraft(path: string): Draft.Draft {
+  try {
+    return Draft.fromJson(readFileSync(path, "utf8"));
+  } catch (error) {
+    throw new ConfigError([`${path}: ${messageOf(error)}`]);
+  }
+}
+
+/** Shows the changes, signs them with the owner's key, and submits them or writes them to a file. */
+export async function publish(prepared: Draft.Draft, options: PublishOptions): Promise<void> {
+  const changes = Draft.describe(prepared);
+  for (const change of changes) printNotice(change);
+  let draft = prepared;
+  if (options.ownerKey !== undefined && draft.signature === undefined) {
+    await agree("Sign these settings?", options);
+    draft = Draft.sign(draft, (await readKeyFile(options.ownerKey)).seed);
+  }
+  const { serial } = draft.settings;
+  const value = { serial, hash: Settings.hashOf(draft.settings), isSigned: draft.signature !== undefined, changes };
+  if (options.out !== undefined) {
+    writeFileDurably(options.out, Draft.toJson(draft));
+    const next = value.isSigned ? "submit them with --in and --network" : "sign them with --in and --owner-key";
+    report(options, {
+      text: `settings ${String(serial)} written to ${options.out}; ${next}`,
+      value: { ...value, file: options.out },
+    });
+    return;
+  }
+  await submit(draft, options);
+  report(options, { text: `settings ${String(serial)} are in force`, value: { ...value, isInForce: true } });
+}
+
+async function submit(draft: Draft.Draft, options: PublishOptions): Promise<void> {
+  const { chain, settings } = draft;
+  const entry = Draft.toEntry(draft);
+  if (entry === undefined)
+    throw new ConfigError(["pass --owner-key to sign the settings, or --out to sign them elsewhere"]);
+  const { client, genesis } = await openNetwork(options);
+  if (genesis !== chain.genesis) throw new ConfigError(["these settings were prepared for another Crema network"]);
+  await client.submit(chain.namespace, entry);
+  const { settings: inForce } = await surveyNow(client, chain);
+  if (inForce?.hash === Settings.hashOf(settings)) return;
+  throw new PublicationError(`settings ${String(inForce?.settings.serial)} were published first: prepare yours again`);
+}
+
+export function surveyNow(
+  client: Client,
+  chain: Draft.Draft["chain"],
+  timeMs = BigInt(systemClock.wallMs()),
+): Promise<Survey> {
+  return survey(client, chain, timeMs, new AbortController().signal);
+}
+
+async function agree(question: string, { yes, json }: PublishOptions): Promise<void> {
+  if (yes === true) return;
+  if (!canAsk() || json === true) throw new ConfigError(["cannot ask for confirmation here: add --yes"]);
+  if (!/^y(es)?$/i.test(await ask(`${question} [y/N] `))) throw new ConfigError(["nothing was signed"]);
+}

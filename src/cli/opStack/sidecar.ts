@@ -1,0 +1,10 @@
+import { readSidecarConfig } from "../../opstack/sidecar/config.ts";
+import { runSidecar } from "../../opstack/sidecar/sidecar.ts";
+import { sourcesOf, type Flags } from "../../program/options.ts";
+import { runUntilStopped } from "../../program/service.ts";
+
+/** `crema op-sidecar run`. */
+export async function serveSidecar(options: Flags): Promise<void> {
+  const config = readSidecarConfig(sourcesOf(options));
+  await runUntilStopped("op-sidecar", config.logLevel, (logger, signal) => runSidecar(config, logger, signal));
+}

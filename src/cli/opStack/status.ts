@@ -1,0 +1,16 @@
+import * as z from "zod";
+
+import { readSidecarStatus } from "../../http/statusDocument.ts";
+import { setExitCode } from "../../program/exit.ts";
+import { print } from "../../program/terminal.ts";
+import { EXIT_FAILURE } from "../../runtime/exitCode.ts";
+
+const answer = z.looseObject({ status: z.string(), isReady: z.boolean() });
+const TIMEOUT_MS = 5_000;
+
+/** `crema op-sidecar status`. */
+export async function showStatus({ url, json }: { readonly url: string; readonly json?: boolean }): Promise<void> {
+  const status = await readSidecarStatus({ url, fetch, timeoutMs: TIMEOUT_MS }, answer);
+  print(json === true ? JSON.stringify(status) : status.status);
+  if (!status.isReady) setExitCode(EXIT_FAILURE);
+}
