@@ -1,4 +1,4 @@
-import { getAddress } from "ethers";
+import { getAddress } from "ethers/address";
 
 /** `absent`: all letters have the same case, so a typo would go unnoticed. */
 export type Checksum = "valid" | "absent" | "wrong" | "malformed";
