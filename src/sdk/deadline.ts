@@ -1,4 +1,5 @@
 import type { Clock } from "../runtime/clock.ts";
+import { withTimeout } from "../runtime/timeLimit.ts";
 import { TimeoutError } from "./errors.ts";
 
 export interface CallOptions {
@@ -7,35 +8,18 @@ export interface CallOptions {
   readonly timeoutMs?: number;
 }
 
-/** Rejects at the deadline or when the caller aborts, even if `work` is still blocked. */
-export async function withDeadline<T>(
+interface Deadline {
+  readonly signal?: AbortSignal | undefined;
+  readonly timeoutMs?: number | undefined;
+}
+
+/** `withTimeout` for a caller's options. At the deadline, it rejects with a `TimeoutError` that names `what`. */
+export function withDeadline<T>(
   clock: Pick<Clock, "setTimer">,
   what: string,
-  { signal, timeoutMs }: CallOptions,
+  { signal, timeoutMs }: Deadline,
   work: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  signal?.throwIfAborted();
-  const control = new AbortController();
-  const abort = (): void => {
-    control.abort(signal?.reason);
-  };
-  signal?.addEventListener("abort", abort);
-  const cancel =
-    timeoutMs !== undefined &&
-    clock.setTimer(timeoutMs, () => {
-      control.abort(new TimeoutError(what, timeoutMs));
-    });
-  try {
-    const end = new Promise<undefined>((resolve) => {
-      control.signal.addEventListener("abort", () => {
-        resolve(undefined);
-      });
-    });
-    const result = await Promise.race([end, work(control.signal).then((value) => ({ value }))]);
-    if (result !== undefined) return result.value;
-    throw control.signal.reason;
-  } finally {
-    if (cancel !== false) cancel();
-    signal?.removeEventListener("abort", abort);
-  }
+  const error = (): Error => new TimeoutError(what, timeoutMs ?? Infinity);
+  return withTimeout({ clock, ms: timeoutMs, signal, error }, work);
 }

@@ -1,4 +1,5 @@
 import type { Problem } from "../api/views.ts";
+import { toJson } from "../codec/json.ts";
 import type { Hash } from "../crypto/hash.ts";
 import { displayUrl } from "../http/httpAddress.ts";
 import type { ConfirmationFault } from "../lightclient/confirmation.ts";
@@ -106,10 +107,7 @@ export class VerificationError extends SdkError {
   readonly fault: VerificationFault;
 
   constructor(endpoint: string, fault: VerificationFault) {
-    const text = JSON.stringify(fault, (_key, value: unknown) =>
-      typeof value === "bigint" ? value.toString() : value,
-    );
-    super(`${displayUrl(endpoint)} sent a response that failed verification: ${text}`);
+    super(`${displayUrl(endpoint)} sent a response that failed verification: ${toJson(fault)}`);
     this.endpoint = endpoint;
     this.fault = fault;
   }

@@ -4,6 +4,7 @@ import * as z from "zod";
 
 import { createNativeBls } from "../crypto/blsNative.ts";
 import { addressBookIn, type AddressBook } from "../l1/deployment/addressBook.ts";
+import { messageOf } from "../runtime/errors.ts";
 import { SetupError } from "../runtime/exitCode.ts";
 import type { Client } from "./client.ts";
 import { clientFromNetwork, type NetworkClientOptions } from "./network.ts";
@@ -36,7 +37,7 @@ export function readNetworkFile(path: string): NetworkFile {
   try {
     value = JSON.parse(readFileSync(path, "utf8"));
   } catch (error) {
-    throw new NetworkFileError(`${path} cannot be read: ${error instanceof Error ? error.message : String(error)}`);
+    throw new NetworkFileError(`${path} cannot be read: ${messageOf(error)}`);
   }
   const parsed = schema.safeParse(value);
   if (!parsed.success) {

@@ -1,5 +1,7 @@
 import type { Height } from "../../protocol/scalars.ts";
 import type { Clock } from "../../runtime/clock.ts";
+import { Notifier } from "../../runtime/notifier.ts";
+import { timeLimit } from "../../runtime/timeLimit.ts";
 import { streamAddress } from "../transport/endpoints.ts";
 
 /** The part of `WebSocket` that the SDK uses. */
@@ -31,83 +33,106 @@ export interface BlockWaiter {
 
 /** Returns a factory for waiters that share one stream. */
 export function createBlockWaiters(options: BlockWaiterOptions): () => BlockWaiter {
-  const { clock, endpoints, openStream, pollMs } = options;
-  const waiters = new Set<BlockWaiter>();
-  const listeners = new Set<() => void>();
-  let socket: StreamSocket | undefined;
-  let next = 0;
-  /** The latest announced height. The stream announces every height in order, starting with the one it was opened at. */
-  let announced = -1n;
+  const stream = new SharedStream(options);
+  return () => new StreamWaiter(stream);
+}
 
-  function drop(): void {
-    const dropped = socket;
-    socket = undefined;
-    dropped?.close();
+/** A stream from one endpoint at a time. It is opened on demand, and closed when its last user leaves. */
+class SharedStream {
+  readonly #options: BlockWaiterOptions;
+  readonly #users = new Set<BlockWaiter>();
+  readonly #announcements = new Notifier();
+  #socket: StreamSocket | undefined;
+  #turn = 0;
+  #announced = -1n;
+
+  constructor(options: BlockWaiterOptions) {
+    this.#options = options;
   }
 
-  function open(height: Height): void {
-    const endpoint = endpoints[next % endpoints.length];
-    next += 1;
-    announced = height - 1n;
+  /** The latest announced height. The stream announces every height in order, starting with the one it was opened at. */
+  get announced(): bigint {
+    return this.#announced;
+  }
+
+  join(user: BlockWaiter): void {
+    this.#users.add(user);
+  }
+
+  leave(user: BlockWaiter): void {
+    this.#users.delete(user);
+    if (this.#users.size === 0) this.drop();
+  }
+
+  /** Connects to the next endpoint, unless the stream is open already. */
+  open(height: Height): void {
+    if (this.#socket !== undefined) return;
+    const { endpoints, openStream } = this.#options;
+    const endpoint = endpoints[this.#turn++ % endpoints.length];
+    this.#announced = height - 1n;
     if (openStream === undefined || endpoint === undefined) return;
     try {
-      const opened = openStream(streamAddress(endpoint, height));
-      socket = opened;
-      opened.addEventListener("message", () => {
-        if (socket !== opened) return;
-        announced += 1n;
-        for (const listener of listeners) listener();
-      });
-      for (const end of ["close", "error"] as const) {
-        opened.addEventListener(end, () => {
-          if (socket === opened) socket = undefined;
-        });
-      }
+      this.#listenTo(openStream(streamAddress(endpoint, height)));
     } catch {
-      socket = undefined;
+      this.#socket = undefined;
     }
   }
 
-  return () => {
-    /** The last height that was announced while this waiter waited for it. */
-    let believed: Height | undefined;
-    /** The height of the previous wait, if that wait timed out without an announcement. */
-    let missed: Height | undefined;
+  drop(): void {
+    const dropped = this.#socket;
+    this.#socket = undefined;
+    dropped?.close();
+  }
 
-    const waiter: BlockWaiter = {
-      wait: async (height, signal) => {
-        // The missed block exists, but is still not announced: the stream hangs, or its endpoint is behind.
-        if (missed !== undefined && missed < height && announced < missed) drop();
-        if (socket === undefined) open(height);
-        // The stream announced this height before, but there was no block.
-        const isFalse = believed === height;
-        const isAnnounced = (): boolean => !isFalse && announced >= height;
-        if (!isAnnounced()) {
-          await new Promise<void>((resolve) => {
-            const done = (): void => {
-              cancel();
-              listeners.delete(listen);
-              signal?.removeEventListener("abort", done);
-              resolve();
-            };
-            const listen = (): void => {
-              if (isAnnounced()) done();
-            };
-            const cancel = clock.setTimer(pollMs, done);
-            listeners.add(listen);
-            signal?.addEventListener("abort", done);
-            if (signal?.aborted === true) done();
-          });
-        }
-        if (isAnnounced()) believed = height;
-        missed = isAnnounced() ? undefined : height;
-      },
-      close: () => {
-        waiters.delete(waiter);
-        if (waiters.size === 0) drop();
-      },
-    };
-    waiters.add(waiter);
-    return waiter;
-  };
+  /** Checks `isDone` after each announcement, for at most `pollMs`. */
+  async until(isDone: () => boolean, signal: AbortSignal | undefined): Promise<void> {
+    const limit = timeLimit(this.#options.clock, this.#options.pollMs, signal);
+    while (!isDone() && !limit.signal.aborted) await this.#announcements.wait({ signal: limit.signal });
+    limit.end();
+  }
+
+  #listenTo(socket: StreamSocket): void {
+    this.#socket = socket;
+    socket.addEventListener("message", () => {
+      if (this.#socket !== socket) return;
+      this.#announced += 1n;
+      this.#announcements.notify();
+    });
+    for (const end of ["close", "error"] as const) {
+      socket.addEventListener(end, () => {
+        if (this.#socket === socket) this.#socket = undefined;
+      });
+    }
+  }
+}
+
+/** Remembers how the stream has served one reader, to notice when it lies or hangs. */
+class StreamWaiter implements BlockWaiter {
+  readonly #stream: SharedStream;
+  /** The last height that was announced while this waiter waited for it. */
+  #believed: Height | undefined;
+  /** The height of the previous wait, if that wait timed out without an announcement. */
+  #missed: Height | undefined;
+
+  constructor(stream: SharedStream) {
+    this.#stream = stream;
+    stream.join(this);
+  }
+
+  async wait(height: Height, signal?: AbortSignal): Promise<void> {
+    const stream = this.#stream;
+    // The missed block exists, but is still not announced: the stream hangs, or its endpoint is behind.
+    if (this.#missed !== undefined && this.#missed < height && stream.announced < this.#missed) stream.drop();
+    stream.open(height);
+    // The stream announced this height before, but there was no block.
+    const isFalse = this.#believed === height;
+    const isAnnounced = (): boolean => !isFalse && stream.announced >= height;
+    if (!isAnnounced()) await stream.until(isAnnounced, signal);
+    if (isAnnounced()) this.#believed = height;
+    this.#missed = isAnnounced() ? undefined : height;
+  }
+
+  close(): void {
+    this.#stream.leave(this);
+  }
 }

@@ -3,7 +3,6 @@ import type { Hash } from "../../crypto/hash.ts";
 import type { NamespaceBlock } from "../../lightclient/confirmation.ts";
 import * as Confirmation from "../../lightclient/confirmation.ts";
 import type { FinalizedHeader } from "../../lightclient/finalizedHeader.ts";
-import * as Proofs from "../../lightclient/proofs.ts";
 import * as Header from "../../protocol/Header.ts";
 import { Height, type NamespaceId } from "../../protocol/scalars.ts";
 import * as Transaction from "../../protocol/Transaction.ts";
@@ -17,13 +16,11 @@ import type {
 } from "../client.ts";
 import { isTransient, VerificationError } from "../errors.ts";
 import * as Endpoints from "../transport/endpoints.ts";
-import type { Transport } from "../transport/transport.ts";
-import { requireProven, type Trust } from "../trust/trust.ts";
+import { proveHeader, withFreshAnchor, type ProofReader } from "../trust/finality.ts";
+import { requireProven } from "../trust/trust.ts";
 import type { BlockWaiter } from "./blockWaiter.ts";
 
-export interface Follower {
-  readonly transport: Transport;
-  readonly trust: Trust;
+export interface Follower extends ProofReader {
   readonly openWaiter: () => BlockWaiter;
   readonly clock: Clock;
   /** How long an iterator keeps retrying if no endpoint responds. */
@@ -159,58 +156,6 @@ function askBlocks(
     },
     signal,
   );
-}
-
-/** Proves that a header is final, with any finalization at or above it. */
-export function proveHeader(
-  { transport, trust }: Pick<Follower, "transport" | "trust">,
-  header: Header.Header,
-  signal?: AbortSignal,
-): Promise<FinalizedHeader> {
-  const ask = (anchor: Anchor): Promise<FinalizedHeader> => {
-    const kind = anchor === "nearest" ? "at-or-above" : "latest";
-    const { request, schema } = Endpoints.finalization({ kind, height: header.height });
-    return transport.ask(
-      request,
-      schema,
-      async (finalized, endpoint) => {
-        const isSame = finalized.header.height === header.height;
-        const history = isSame ? undefined : await historyPath(transport, header, finalized.header, signal);
-        await trust.block({ header, finalized, ...(history !== undefined && { history }) }, endpoint);
-        return finalized;
-      },
-      signal,
-    );
-  };
-  return withFreshAnchor(ask);
-}
-
-/** Proves that a block is in the history of a later one. */
-export function historyPath(
-  transport: Transport,
-  header: Header.Header,
-  head: Header.Header,
-  signal: AbortSignal | undefined,
-): Promise<Hash[]> {
-  const { request, schema } = Endpoints.historyProof(header.height, head.height);
-  const check = ({ path }: { readonly path: Proofs.Path }, endpoint: string): Hash[] => {
-    if (Proofs.verifyHistory(head, header, path)) return [...path];
-    throw new VerificationError(endpoint, { code: "not-in-history", height: header.height, head: head.height });
-  };
-  return transport.ask(request, schema, check, signal);
-}
-
-/** Fault codes that mean that a finalization is too old to be trusted. */
-export const TOO_OLD: ReadonlySet<string> = new Set(["committee-not-trusted", "epoch-too-old"]);
-
-/** Falls back to the latest finalization if the nearest one is too old to be trusted. */
-export async function withFreshAnchor<T>(ask: (anchor: Anchor) => Promise<T>): Promise<T> {
-  try {
-    return await ask("nearest");
-  } catch (error) {
-    if (!(error instanceof VerificationError) || !TOO_OLD.has(error.fault.code)) throw error;
-    return ask("latest");
-  }
 }
 
 function requireLinked(blocks: readonly { readonly header: Header.Header }[], cursor: Cursor, endpoint: string): void {

@@ -2,18 +2,14 @@ import type { Header } from "../../protocol/Header.ts";
 import { Height } from "../../protocol/scalars.ts";
 import { VerificationError } from "../errors.ts";
 import * as Endpoints from "../transport/endpoints.ts";
-import { proveHeader, type Follower } from "./follow.ts";
+import { proveHeader, type ProofReader } from "../trust/finality.ts";
 
 /**
  * Binary-searches for the last block at or before a time, falling back to the oldest block that the endpoint still has. A lying
  * endpoint can only steer the search to an earlier block, which is harmless, or to one that fails verification.
  */
-export async function heightAt(
-  follower: Pick<Follower, "transport" | "trust">,
-  timestampMs: bigint,
-  signal: AbortSignal,
-): Promise<Height> {
-  const { transport } = follower;
+export async function heightAt(reader: ProofReader, timestampMs: bigint, signal: AbortSignal): Promise<Height> {
+  const { transport } = reader;
 
   function headerAt(height: bigint): Promise<Header> {
     const { request, schema } = Endpoints.block(Height(height));
@@ -35,6 +31,6 @@ export async function heightAt(
     if (header.timestamp <= timestampMs) found = header;
     else last = middle - 1n;
   }
-  if (found.height > 0n) await proveHeader(follower, found, signal);
+  if (found.height > 0n) await proveHeader(reader, found, signal);
   return found.height;
 }

@@ -5,11 +5,11 @@ import type { Confirmation } from "../../lightclient/confirmation.ts";
 import * as L1Proofs from "../../lightclient/l1Proofs.ts";
 import * as Header from "../../protocol/Header.ts";
 import type { Height } from "../../protocol/scalars.ts";
-import { historyPath } from "../blocks/follow.ts";
 import type { NamespaceContent, NamespaceProofOnL1, TransactionProofOnL1 } from "../client.ts";
 import { NotCheckpointedError, VerificationError } from "../errors.ts";
 import * as Endpoints from "../transport/endpoints.ts";
 import type { Transport } from "../transport/transport.ts";
+import { historyPath } from "../trust/finality.ts";
 import { CheckpointsUnknownError, type CheckpointSource } from "./checkpointSource.ts";
 
 export async function proveTransaction(

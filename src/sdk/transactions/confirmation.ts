@@ -3,15 +3,12 @@ import * as Confirmation from "../../lightclient/confirmation.ts";
 import type { NamespaceId } from "../../protocol/scalars.ts";
 import * as Transaction from "../../protocol/Transaction.ts";
 import { sleep, type Clock } from "../../runtime/clock.ts";
-import { withFreshAnchor } from "../blocks/follow.ts";
 import { isTransient, ProblemError, VerificationError } from "../errors.ts";
 import * as Endpoints from "../transport/endpoints.ts";
-import type { Transport } from "../transport/transport.ts";
+import { withFreshAnchor, type ProofReader } from "../trust/finality.ts";
 import { requireProven, type Trust } from "../trust/trust.ts";
 
-export interface Confirmer {
-  readonly transport: Transport;
-  readonly trust: Trust;
+export interface Confirmer extends ProofReader {
   readonly clock: Clock;
   /** Minimum polling interval for a pending transaction. */
   readonly pollMs: number;
@@ -22,7 +19,7 @@ const NOT_FINAL: ReadonlySet<string> = new Set(["unknown-transaction", "transact
 
 /** Undefined while the transaction is not final. */
 export function confirmation(
-  { transport, trust }: Pick<Confirmer, "transport" | "trust">,
+  { transport, trust }: ProofReader,
   namespace: NamespaceId,
   transaction: Hash,
   signal: AbortSignal,

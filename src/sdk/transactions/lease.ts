@@ -4,6 +4,7 @@ import { keccakHash, type Hash } from "../../crypto/hash.ts";
 import type { NamespaceId } from "../../protocol/scalars.ts";
 import * as Transaction from "../../protocol/Transaction.ts";
 import type { Clock } from "../../runtime/clock.ts";
+import { keepNewest } from "../../runtime/keepNewest.ts";
 
 /** A lease from L1, for submissions to its namespace. */
 export interface ClientLease {
@@ -48,8 +49,7 @@ export function createLeaseUser(leases: readonly ClientLease[], genesis: Hash, c
     const key = `${String(namespace)}/${keccakHash(data)}`;
     const use = known.get(key) ?? sign(lease, data);
     known.set(key, use);
-    const [oldest] = known.keys();
-    if (known.size > REMEMBERED_MAX && oldest !== undefined) known.delete(oldest);
+    keepNewest(known, REMEMBERED_MAX);
     try {
       return await use;
     } catch (error) {

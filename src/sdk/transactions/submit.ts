@@ -3,6 +3,7 @@ import type { Confirmation } from "../../lightclient/confirmation.ts";
 import type { NamespaceId } from "../../protocol/scalars.ts";
 import * as Transaction from "../../protocol/Transaction.ts";
 import { sleep, type Clock } from "../../runtime/clock.ts";
+import { backoffMs, type Backoff } from "../../runtime/retry.ts";
 import type { Queued, Submission } from "../client.ts";
 import { BusyError, isBusy, isTransient, PendingError, ProblemError, VerificationError } from "../errors.ts";
 import * as Endpoints from "../transport/endpoints.ts";
@@ -24,8 +25,7 @@ export interface Pace {
   typicalMs: number;
 }
 
-const RETRY_MS = 500;
-const RETRY_MS_MAX = 5_000;
+const BACKOFF: Backoff = { firstMs: 500, maxMs: 5_000 };
 /** Weight of the latest sample in the moving average. */
 const PACE_WEIGHT = 1 / 8;
 
@@ -136,16 +136,17 @@ function windowOf({ clock, windows }: Submitter, { use }: Input): SubmissionWind
 }
 
 /**
- * Returns a function that waits before the next attempt. It throws the error if it is not temporary, or if the wait would
- * pass the deadline.
+ * Returns a function that waits before the next attempt, for as long as the endpoint has asked. It throws the error if it is
+ * not temporary, or if the wait would pass the deadline.
  */
 function createRetries(clock: Clock, deadlineMs: number, signal: AbortSignal): (refusal: unknown) => Promise<void> {
-  let pauseMs = RETRY_MS;
+  let failures = 0;
   return async (refusal) => {
     if (!isTransient(refusal)) throw refusal;
-    const waitMs = (refusal instanceof ProblemError ? refusal.retryAfterMs : undefined) ?? pauseMs;
+    failures++;
+    const askedMs = refusal instanceof ProblemError ? refusal.retryAfterMs : undefined;
+    const waitMs = askedMs ?? backoffMs(BACKOFF, failures);
     if (clock.monotonicMs() + waitMs > deadlineMs) throw isBusy(refusal) ? new BusyError(refusal, waitMs) : refusal;
-    pauseMs = Math.min(2 * pauseMs, RETRY_MS_MAX);
     await sleep(clock, waitMs, signal);
   };
 }

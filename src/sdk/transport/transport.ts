@@ -3,6 +3,7 @@ import * as z from "zod";
 import * as Views from "../../api/views.ts";
 import { requestTo, urlBelow, withoutSecrets } from "../../http/httpAddress.ts";
 import { sleep, type Clock } from "../../runtime/clock.ts";
+import { messageOf, reasonOf } from "../../runtime/errors.ts";
 import { EndpointsError, isBusy, PendingError, ProblemError, SdkError, VerificationError } from "../errors.ts";
 import { race, type Attempt, type Failure, type Verdict } from "./race.ts";
 
@@ -158,14 +159,15 @@ function mostInformative(failures: readonly Failure[]): SdkError {
     errors.find((error) => error instanceof VerificationError) ??
     errors[0] ??
     new EndpointsError(
-      failures.map(({ endpoint, error }) => ({ endpoint, reason: withoutSecrets(reasonOf(error), endpoint) })),
+      failures.map(({ endpoint, error }) => ({ endpoint, reason: withoutSecrets(describeFailure(error), endpoint) })),
     )
   );
 }
 
-function reasonOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  return error.cause instanceof Error ? `${error.message} (${error.cause.message})` : error.message;
+/** Names the cause too, because a failed `fetch` says little by itself. */
+function describeFailure(error: unknown): string {
+  const hasCause = error instanceof Error && error.cause instanceof Error;
+  return hasCause ? `${messageOf(error)} (${reasonOf(error)})` : messageOf(error);
 }
 
 function addressOf(endpoint: string, { path, query = {} }: Request): string {

@@ -2,6 +2,7 @@ import type * as Committee from "../../protocol/Committee.ts";
 import * as Epochs from "../../protocol/Epochs.ts";
 import { FIRST_EPOCH, type CommitteeId, type Epoch } from "../../protocol/scalars.ts";
 import { expectPresent } from "../../runtime/assert.ts";
+import { setNewest } from "../../runtime/keepNewest.ts";
 import { InFlight } from "./inFlight.ts";
 
 /**
@@ -74,10 +75,7 @@ export function cachedCommittees(
       return reading.share(id, async () => {
         const trusted = await source.committee(id, ask);
         if (trusted === undefined) return undefined;
-        known.delete(id);
-        known.set(id, { trusted, at: clock.monotonicMs() });
-        const [oldest] = known.keys();
-        if (known.size > CACHED_COMMITTEES_MAX && oldest !== undefined) known.delete(oldest);
+        setNewest(known, id, { trusted, at: clock.monotonicMs() }, CACHED_COMMITTEES_MAX);
         return trusted;
       });
     },

@@ -1,6 +1,7 @@
 import type { FinalizedHeader } from "../../lightclient/finalizedHeader.ts";
 import * as Header from "../../protocol/Header.ts";
 import { Epoch } from "../../protocol/scalars.ts";
+import { keepNewest } from "../../runtime/keepNewest.ts";
 import { VerificationError } from "../errors.ts";
 import type { CommitteeSource, EpochCommittee } from "./committees.ts";
 import { InFlight } from "./inFlight.ts";
@@ -33,8 +34,7 @@ export function createEpochCommittees(
 
   function learn(active: EpochCommittee): void {
     known.set(active.epoch, active);
-    const [oldest] = known.keys();
-    if (known.size > CACHED_EPOCHS_MAX && oldest !== undefined) known.delete(oldest);
+    keepNewest(known, CACHED_EPOCHS_MAX);
   }
 
   /** The latest known entry at or before an epoch, since the last resume. No handover leads across a resume. */

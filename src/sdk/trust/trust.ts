@@ -7,6 +7,7 @@ import * as Certificate from "../../protocol/Certificate.ts";
 import type { Domain } from "../../protocol/Domain.ts";
 import * as Epochs from "../../protocol/Epochs.ts";
 import * as Header from "../../protocol/Header.ts";
+import { keepNewest } from "../../runtime/keepNewest.ts";
 import { VerificationError, type VerificationFault } from "../errors.ts";
 import * as Endpoints from "../transport/endpoints.ts";
 import type { Transport } from "../transport/transport.ts";
@@ -67,12 +68,6 @@ export function createTrust(options: TrustOptions): Trust {
     },
   );
 
-  function remember(fingerprint: Hash): void {
-    remembered.add(fingerprint);
-    const [oldest] = remembered;
-    if (remembered.size > REMEMBERED_HEADERS_MAX && oldest !== undefined) remembered.delete(oldest);
-  }
-
   async function finalized(given: FinalizedHeader.FinalizedHeader, endpoint: string): Promise<void> {
     const fingerprint = fingerprintOf(given);
     if (remembered.has(fingerprint)) return;
@@ -80,7 +75,8 @@ export function createTrust(options: TrustOptions): Trust {
       (await findSignatureFault(options, given)) ?? findEpochFault(epochCommittees, given.header, options.epochLength);
     const fault = await inFlight.share(fingerprint, find);
     if (fault !== undefined) throw new VerificationError(endpoint, fault);
-    remember(fingerprint);
+    remembered.add(fingerprint);
+    keepNewest(remembered, REMEMBERED_HEADERS_MAX);
   }
 
   return {
