@@ -68,15 +68,9 @@ export {
   type SwapLeg,
 } from "./swaps/contract.ts";
 export { parseSwap, swapToJson } from "./swaps/quote.ts";
-export {
-  endSwap,
-  legState,
-  lockSwap,
-  quoteSwap,
-  type SwapRequest,
-  type SwapSide,
-  type TakerOptions,
-} from "./swaps/taker.ts";
+export type { SwapRequest, SwapSide } from "./swaps/requestQuote.ts";
+export { endSwap, legState, lockSwap, quoteSwap } from "./swaps/taker.ts";
+export type { TakerOptions } from "./swaps/takerOptions.ts";
 export { accountProvider, type AccountProviderOptions } from "./l1/accountProvider.ts";
 export type { EthereumTransaction, TransactionSigner } from "./transactions/ethereum.ts";
 export {

@@ -1,9 +1,11 @@
 import { Interface, keccak256 } from "ethers";
 
 import { toHex, fromHex, type Hex } from "../../codec/hex.ts";
+import { hexPattern } from "../../codec/schemas.ts";
 import { toHash, type Hash } from "../../crypto/hash.ts";
 import type { Header } from "../../protocol/Header.ts";
 import type { CommitteeId, Height } from "../../protocol/scalars.ts";
+import { messageOf } from "../../runtime/errors.ts";
 import { SdkError } from "../errors.ts";
 import type { Eip1193Provider } from "../l1/l1Provider.ts";
 
@@ -152,22 +154,25 @@ export function addressOf(text: string): Hex {
   return toHex(fromHex(text));
 }
 
+/** Revert data begins with 0x and four bytes that name the error. */
+const SELECTOR_LENGTH = 10;
+
 /** Returns the decoded revert error if there is one, and the node's message otherwise. */
 export function describeRefusal(error: unknown): string {
   const { data, message } = refusalOf(error);
   const parsed = data === undefined ? null : (SWAPS_ABI.parseError(data) ?? TOKEN_ABI.parseError(data));
-  if (parsed === null) return data === undefined ? message : `${message} (${data.slice(0, 10)})`;
+  if (parsed === null) return data === undefined ? message : `${message} (${data.slice(0, SELECTOR_LENGTH)})`;
   return `${parsed.name}(${parsed.args.map(String).join(", ")})`;
 }
 
 /** Wallets and nodes nest the revert data at different depths. */
 function refusalOf(error: unknown): { readonly data?: string; readonly message: string } {
-  const message = error instanceof Error ? error.message : String(error);
+  const message = messageOf(error);
   let inner: unknown = error;
   for (let depth = 0; depth < 4 && typeof inner === "object" && inner !== null; depth++) {
     const fields = new Map<string, unknown>(Object.entries(inner));
     const data = fields.get("data");
-    if (typeof data === "string" && /^0x[0-9a-f]{8,}$/i.test(data)) return { data, message };
+    if (typeof data === "string" && data.length >= SELECTOR_LENGTH && hexPattern().test(data)) return { data, message };
     inner = data ?? fields.get("error") ?? fields.get("info") ?? fields.get("cause");
   }
   return { message };

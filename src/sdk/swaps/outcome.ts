@@ -9,7 +9,8 @@ import { assert } from "../../runtime/assert.ts";
 import type { Client, Network } from "../client.ts";
 import type { CheckpointSource } from "../l1/checkpointSource.ts";
 import type { SwapEnd } from "./contract.ts";
-import { readEpoch, type EpochReader, type Published } from "./epochReader.ts";
+import type { EpochReader, Published } from "./epochReader.ts";
+import { readEpoch } from "./readEpoch.ts";
 
 /** The struct `ClosedProof` of `contracts/interfaces/ISwaps.sol`, in the form that ethers and viem accept. */
 export interface ClosedProofOnChain {

@@ -2,16 +2,14 @@ import { TypedDataEncoder, verifyTypedData, type TypedDataField } from "ethers";
 import * as z from "zod";
 
 import type { Hex } from "../../codec/hex.ts";
+import { hexText } from "../../codec/schemas.ts";
 import { toHash, type Hash } from "../../crypto/hash.ts";
 import { Height } from "../../protocol/scalars.ts";
 import { addressOf, type Swap } from "./contract.ts";
 
 /** The JSON messages between a taker and a market maker. Integers are decimal strings. */
 
-const address = z
-  .string()
-  .regex(/^0x[0-9a-fA-F]{40}$/)
-  .transform(addressOf);
+const address = hexText({ bytes: 20 }).transform(addressOf);
 const integer = z
   .string()
   .regex(/^\d{1,78}$/)
@@ -22,7 +20,7 @@ const quoteRequestSchema = z.object({
   pays: sideSchema,
   gets: sideSchema,
   time: z.int().positive(),
-  signature: z.string().regex(/^0x[0-9a-fA-F]{130}$/),
+  signature: hexText({ bytes: 65 }),
 });
 
 /** One side of a quote request. */
@@ -92,10 +90,7 @@ const legSchema = z.object({
 });
 const swapSchema = z.object({
   legs: z.tuple([legSchema, legSchema]),
-  key: z
-    .string()
-    .regex(/^0x[0-9a-f]{64}$/)
-    .transform(toHash),
+  key: hexText({ bytes: 32, isLowerCase: true }).transform(toHash),
   until: integer.refine((value) => value < 2n ** 64n).transform(Height),
 });
 

@@ -1,0 +1,87 @@
+import * as z from "zod";
+
+import * as Views from "../../api/views.ts";
+import { toJson } from "../../codec/json.ts";
+import { readBoundedText } from "../../http/boundedBody.ts";
+import { requestTo, urlBelow, withoutSecrets } from "../../http/httpAddress.ts";
+import { systemClock } from "../../runtime/clock.ts";
+import { reasonOf } from "../../runtime/errors.ts";
+import { withTimeout } from "../../runtime/timeLimit.ts";
+import { EndpointsError, ProblemError } from "../errors.ts";
+import { addressOf, type Swap, type SwapChain } from "./contract.ts";
+import { parseSwap, quoteTypedData, type QuoteSide } from "./quote.ts";
+import type { TakerSettings } from "./takerOptions.ts";
+
+/** One side of a requested swap. */
+export interface SwapSide {
+  readonly chain: SwapChain;
+  readonly token: string;
+  readonly amount: bigint;
+}
+
+export interface SwapRequest {
+  /** The exact amount to pay. */
+  readonly pays: SwapSide;
+  /** The minimum amount to receive. */
+  readonly gets: SwapSide;
+}
+
+const ANSWER_BYTES_MAX = 64 * 1024;
+
+const answerSchema = z.object({ swap: z.unknown().transform(parseSwap) });
+
+/** Has the paying account sign the request, and sends it to the market maker. The terms that it returns are not checked yet. */
+export async function requestQuote(
+  marketMaker: string,
+  { pays, gets }: SwapRequest,
+  settings: TakerSettings,
+): Promise<Swap> {
+  const request = { pays: sideOf(pays), gets: sideOf(gets), time: systemClock.wallMs() };
+  const signature = await pays.chain.provider.request({
+    method: "eth_signTypedData_v4",
+    params: [request.pays.account, quoteTypedData(request)],
+  });
+  const { response, json } = await post(marketMaker, toJson({ ...request, signature }), settings);
+  const swap = response.ok ? answerSchema.safeParse(json).data?.swap : undefined;
+  if (swap !== undefined) return swap;
+  const problem = Views.problem.safeParse(json).data;
+  if (problem === undefined) throw failure(marketMaker, `status ${String(response.status)} without a swap`);
+  const retryAfterMs = Number(problem.values.retryAfterMs);
+  throw new ProblemError(marketMaker, problem, problem.values, retryAfterMs > 0 ? retryAfterMs : undefined);
+}
+
+function sideOf({ chain, token, amount }: SwapSide): QuoteSide {
+  return { chainId: chain.chainId, token: addressOf(token), amount, account: addressOf(chain.account) };
+}
+
+interface Answer {
+  readonly response: Response;
+  /** Undefined if the body is too long, or is not JSON. */
+  readonly json: unknown;
+}
+
+function post(marketMaker: string, body: string, { signal, timeoutMs }: TakerSettings): Promise<Answer> {
+  const error = (): Error => failure(marketMaker, `no response within ${String(timeoutMs)} ms`);
+  return withTimeout({ clock: systemClock, ms: timeoutMs, signal, error }, async (limited) => {
+    try {
+      const target = requestTo(urlBelow(marketMaker, "/swaps"));
+      const headers = { "content-type": "application/json", ...target.headers };
+      const response = await fetch(target.url, { method: "POST", headers, body, signal: limited });
+      return { response, json: parseJson((await readBoundedText(response, ANSWER_BYTES_MAX)) ?? "") };
+    } catch (cause) {
+      throw failure(marketMaker, withoutSecrets(reasonOf(cause), marketMaker));
+    }
+  });
+}
+
+function failure(endpoint: string, reason: string): EndpointsError {
+  return new EndpointsError([{ endpoint, reason }]);
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
