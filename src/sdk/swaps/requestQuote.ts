@@ -2,11 +2,10 @@ import * as z from "zod";
 
 import * as Views from "../../api/views.ts";
 import { toJson } from "../../codec/json.ts";
-import { readBoundedText } from "../../http/boundedBody.ts";
-import { requestTo, urlBelow, withoutSecrets } from "../../http/httpAddress.ts";
+import { urlBelow } from "../../http/httpAddress.ts";
+import { NoResponseError, sendRequest, type HttpResponse } from "../../http/request.ts";
 import { systemClock } from "../../runtime/clock.ts";
-import { reasonOf } from "../../runtime/errors.ts";
-import { withTimeout } from "../../runtime/timeLimit.ts";
+import { messageOf } from "../../runtime/errors.ts";
 import { EndpointsError, ProblemError } from "../errors.ts";
 import { addressOf, type Swap, type SwapChain } from "./contract.ts";
 import { parseSwap, quoteTypedData, type QuoteSide } from "./quote.ts";
@@ -41,8 +40,9 @@ export async function requestQuote(
     method: "eth_signTypedData_v4",
     params: [request.pays.account, quoteTypedData(request)],
   });
-  const { response, json } = await post(marketMaker, toJson({ ...request, signature }), settings);
-  const swap = response.ok ? answerSchema.safeParse(json).data?.swap : undefined;
+  const response = await post(marketMaker, toJson({ ...request, signature }), settings);
+  const json = response.json();
+  const swap = response.isOk ? answerSchema.safeParse(json).data?.swap : undefined;
   if (swap !== undefined) return swap;
   const problem = Views.problem.safeParse(json).data;
   if (problem === undefined) throw failure(marketMaker, `status ${String(response.status)} without a swap`);
@@ -54,34 +54,18 @@ function sideOf({ chain, token, amount }: SwapSide): QuoteSide {
   return { chainId: chain.chainId, token: addressOf(token), amount, account: addressOf(chain.account) };
 }
 
-interface Answer {
-  readonly response: Response;
-  /** Undefined if the body is too long, or is not JSON. */
-  readonly json: unknown;
-}
-
-function post(marketMaker: string, body: string, { signal, timeoutMs }: TakerSettings): Promise<Answer> {
-  const error = (): Error => failure(marketMaker, `no response within ${String(timeoutMs)} ms`);
-  return withTimeout({ clock: systemClock, ms: timeoutMs, signal, error }, async (limited) => {
-    try {
-      const target = requestTo(urlBelow(marketMaker, "/swaps"));
-      const headers = { "content-type": "application/json", ...target.headers };
-      const response = await fetch(target.url, { method: "POST", headers, body, signal: limited });
-      return { response, json: parseJson((await readBoundedText(response, ANSWER_BYTES_MAX)) ?? "") };
-    } catch (cause) {
-      throw failure(marketMaker, withoutSecrets(reasonOf(cause), marketMaker));
-    }
-  });
+async function post(marketMaker: string, body: string, { signal, timeoutMs }: TakerSettings): Promise<HttpResponse> {
+  try {
+    const url = urlBelow(marketMaker, "/swaps");
+    const headers = { "content-type": "application/json" };
+    return await sendRequest({ url, body, headers, timeoutMs, responseBytesMax: ANSWER_BYTES_MAX, signal });
+  } catch (error) {
+    signal?.throwIfAborted();
+    const isTimeout = error instanceof NoResponseError && error.kind === "timeout";
+    throw failure(marketMaker, isTimeout ? `no response within ${String(timeoutMs)} ms` : messageOf(error));
+  }
 }
 
 function failure(endpoint: string, reason: string): EndpointsError {
   return new EndpointsError([{ endpoint, reason }]);
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
