@@ -1,9 +1,10 @@
 import { useEffect, useState } from "preact/hooks";
 
+import { sleep, systemClock } from "../src/runtime/clock.ts";
 import type { Status, Summary, Verified } from "./chain/explorer.ts";
 import { RECENT_BLOCKS } from "./chain/recent.ts";
 import { connection } from "./connection.ts";
-import { Failure } from "./store.ts";
+import { failureOf, type Failure } from "./store.ts";
 
 /** Live data about the chain. */
 export interface BlockFeed {
@@ -33,9 +34,6 @@ const NOTHING: BlockFeed = {
   nodeFailure: undefined,
   proofFailure: undefined,
 };
-
-const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
-const failure = (error: unknown): Failure => (error instanceof Failure ? error : new Failure("other", String(error)));
 
 /** The most recent state, so that the next screen does not start empty. */
 let last = NOTHING;
@@ -72,9 +70,9 @@ export function useBlockFeed(isPaused = false): BlockFeed {
             }));
           }
         } catch (error) {
-          change(() => ({ nodeFailure: failure(error) }));
+          change(() => ({ nodeFailure: failureOf(error) }));
         }
-        await pause(POLL_MS);
+        await sleep(systemClock, POLL_MS);
       }
     };
 
@@ -93,12 +91,12 @@ export function useBlockFeed(isPaused = false): BlockFeed {
               if (isStopped()) return;
             }
           } catch (error) {
-            change(() => ({ proofFailure: failure(error) }));
-            await pause(RETRY_MS);
+            change(() => ({ proofFailure: failureOf(error) }));
+            await sleep(systemClock, RETRY_MS);
           }
         }
         // The first block is verified as soon as it is known.
-        await pause(newest === undefined ? FIRST_POLL_MS : POLL_MS);
+        await sleep(systemClock, newest === undefined ? FIRST_POLL_MS : POLL_MS);
       }
     };
 

@@ -1,12 +1,12 @@
-import { requestTo, urlBelow } from "../src/http/httpAddress.ts";
-import type { Choices } from "./chain/network.ts";
-import type { Session } from "./chain/session.ts";
+import { urlBelow } from "../src/http/httpAddress.ts";
+import { sendRequest } from "../src/http/request.ts";
+import type { Choices, PublicNetwork } from "./chain/network.ts";
 import { startWorker, type AskWallet, type Remote } from "./remote.ts";
 
 /** The node that the page uses, and its network. */
 export interface Connection {
   readonly node: string;
-  readonly network: Session["network"];
+  readonly network: PublicNetwork;
   readonly remote: Remote;
 }
 
@@ -20,6 +20,7 @@ const ADDRESS_BOOK = "crema.addressBook";
 const L1_URL = "crema.l1Url";
 const networkOf = (node: string): string => `crema.network.${node}`;
 const TIMEOUT_MS = 5_000;
+const DESCRIPTION_BYTES_MAX = 1024 * 1024;
 
 /**
  * A served page has to trust its node, which could have changed any part of it. A saved page asks the visitor for a node,
@@ -75,10 +76,10 @@ export async function connect(node: string, askWallet: AskWallet): Promise<void>
 /** Fetches the network description. Falls back to the cached copy, because staking needs only Ethereum. */
 async function describeNetwork(node: string): Promise<string> {
   try {
-    const { url, headers } = requestTo(urlBelow(node, "/v1/network"));
-    const answer = await fetch(url, { headers, signal: AbortSignal.timeout(TIMEOUT_MS) });
-    if (!answer.ok) throw new ConnectionError(`${node} didn’t report its network (HTTP ${String(answer.status)})`);
-    const text = await answer.text();
+    const url = urlBelow(node, "/v1/network");
+    const answer = await sendRequest({ url, timeoutMs: TIMEOUT_MS, responseBytesMax: DESCRIPTION_BYTES_MAX });
+    if (!answer.isOk) throw new ConnectionError(`${node} didn’t report its network (HTTP ${String(answer.status)})`);
+    const text = answer.text();
     // A proxy may answer with a page of its own, which must not replace the cached copy.
     if (!text.startsWith("{")) throw new ConnectionError(`${node} isn’t a Crema node`);
     localStorage.setItem(networkOf(node), text);

@@ -114,7 +114,3 @@ export function bytes(count: number): string {
   if (count < 1e6) return `${number(count / 1e3)} kB`;
   return count < 1e9 ? `${number(count / 1e6, 1)} MB` : `${number(count / 1e9, 1)} GB`;
 }
-
-export function short(hex: string): string {
-  return `${hex.slice(0, 8)}…${hex.slice(-6)}`;
-}

@@ -1,6 +1,7 @@
 import { render, type JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 
+import { messageOf } from "../src/runtime/errors.ts";
 import { chooseNode, connect, connection, forgetNode, isSaved, savedChoices, savedNode } from "./connection.ts";
 import { EmptyState, Brand, Icon, Loading } from "./parts/basics.tsx";
 import { Notice } from "./parts/notice.tsx";
@@ -94,7 +95,7 @@ function App(): JSX.Element {
       await findDevelopmentWallet();
     };
     open().catch((error: unknown) => {
-      setState({ problem: error instanceof Error ? error.message : String(error) });
+      setState({ problem: messageOf(error) });
     });
   }, []);
   if (state === "connected" || state === "connecting") return <Shell isConnected={state === "connected"} />;

@@ -1,6 +1,5 @@
 import type { WorkerMethods, FromWorker, ToWorker } from "./chain/worker.ts";
-import type { Choices } from "./chain/network.ts";
-import type { Session } from "./chain/session.ts";
+import type { Choices, PublicNetwork } from "./chain/network.ts";
 import { Failure } from "./store.ts";
 
 /** The worker's methods, as async functions on the main thread. */
@@ -9,7 +8,7 @@ export type Remote = {
     ...args: Parameters<WorkerMethods[N]>
   ) => Promise<Awaited<ReturnType<WorkerMethods[N]>>>;
 } & {
-  open(node: string, text: string, choices: Choices | undefined): Promise<Session["network"]>;
+  open(node: string, text: string, choices: Choices | undefined): Promise<PublicNetwork>;
 };
 
 /** Sends a request to the visitor's wallet on behalf of the worker. */

@@ -1,5 +1,9 @@
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 
+import { systemClock, type CancelTimer } from "../src/runtime/clock.ts";
+import { messageOf } from "../src/runtime/errors.ts";
+import { every } from "../src/runtime/every.ts";
+import { setNewest } from "../src/runtime/keepNewest.ts";
 import type { FailureKind } from "./chain/worker.ts";
 
 /** An observable value shared between components. */
@@ -49,9 +53,9 @@ export class Failure extends Error {
   }
 }
 
-function failureOf(error: unknown): Failure {
+export function failureOf(error: unknown): Failure {
   if (error instanceof Failure) return error;
-  return new Failure("other", error instanceof Error ? error.message : String(error));
+  return new Failure("other", messageOf(error));
 }
 
 /** A query's latest result, and the error if the last refresh failed. */
@@ -65,13 +69,6 @@ export interface Query<T> {
 const remembered = new Map<string, unknown>();
 const REMEMBERED_MAX = 64;
 
-function remember(key: string, value: unknown): void {
-  remembered.delete(key);
-  remembered.set(key, value);
-  const [oldest] = remembered.keys();
-  if (remembered.size > REMEMBERED_MAX && oldest !== undefined) remembered.delete(oldest);
-}
-
 /**
  * Fetches when `key` changes, then polls every `everyMs` while the page is visible. Each key must always have the same result
  * type. While paused, it fetches only if it has no result yet.
@@ -83,7 +80,7 @@ export function useQuery<T>(key: string, ask: () => Promise<T>, everyMs?: number
   question.current = ask;
   useEffect(() => {
     if (isPaused && state.key === key && state.value !== undefined) return undefined;
-    let timer = 0;
+    let cancel: CancelTimer | undefined;
     let isOver = false;
     let isFirst = true;
     const run = async (): Promise<void> => {
@@ -91,19 +88,19 @@ export function useQuery<T>(key: string, ask: () => Promise<T>, everyMs?: number
         isFirst = false;
         try {
           const value = await question.current();
-          remember(key, value);
+          setNewest(remembered, key, value, REMEMBERED_MAX);
           if (!isOver) setState({ key, value });
         } catch (error) {
           if (!isOver)
             setState((before) => ({ ...(before.key === key ? before : { key }), failure: failureOf(error) }));
         }
       }
-      if (!isOver && !isPaused && everyMs !== undefined) timer = window.setTimeout(() => void run(), everyMs);
+      if (!isOver && !isPaused && everyMs !== undefined) cancel = systemClock.setTimer(everyMs, () => void run());
     };
     void run();
     return () => {
       isOver = true;
-      clearTimeout(timer);
+      cancel?.();
     };
   }, [key, everyMs, isPaused, turn]);
   const isOld = state.key !== key;
@@ -118,15 +115,10 @@ export function useQuery<T>(key: string, ask: () => Promise<T>, everyMs?: number
 
 /** The current time, updated every `everyMs` unless paused. */
 export function useNow(everyMs = 1_000, isPaused = false): number {
-  const [now, setNow] = useState(Date.now);
+  const [now, setNow] = useState(() => systemClock.wallMs());
   useEffect(() => {
     if (isPaused) return undefined;
-    const timer = window.setInterval(() => {
-      setNow(Date.now());
-    }, everyMs);
-    return () => {
-      clearInterval(timer);
-    };
+    return every(systemClock, everyMs, () => setNow(systemClock.wallMs()));
   }, [everyMs, isPaused]);
   return now;
 }

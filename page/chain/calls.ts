@@ -9,6 +9,7 @@ import {
 import { allowanceOf, approvalOf, permitFor, type Spending } from "../../src/l1/staking/allowance.ts";
 import { sharesFor, SLIPPAGE } from "../../src/l1/staking/stakeRules.ts";
 import { sleep, systemClock } from "../../src/runtime/clock.ts";
+import { retry, type RetryOptions } from "../../src/runtime/retry.ts";
 import { stakeTableAbi } from "./contracts.ts";
 import type { Session } from "./session.ts";
 
@@ -52,6 +53,13 @@ export class RefusedError extends Error {
   }
 }
 
+const WHILE_EARLY: RetryOptions = {
+  clock: systemClock,
+  backoff: { firstMs: POLL_MS, maxMs: POLL_MS },
+  attemptsMax: 1 + EARLY_MS_MAX / POLL_MS,
+  isTransient: (error) => error instanceof RefusedError && error.code === "StakeTableTooEarly",
+};
+
 /** The approval that is needed before the stake table can transfer an amount. */
 export type Approval =
   | { readonly kind: "given" }
@@ -88,15 +96,7 @@ export function calls({ network, contracts, ethereum }: Session) {
 
   /** Retries briefly if the call is too early, because Ethereum's clock can lag this machine's by a few seconds. */
   async function simulateWhenDue(from: string, name: string, args: readonly unknown[]): Promise<Call> {
-    for (let waitedMs = 0; ; waitedMs += POLL_MS) {
-      try {
-        return (await simulate(from, name, args, "pending")).call;
-      } catch (error) {
-        const isEarly = error instanceof RefusedError && error.code === "StakeTableTooEarly";
-        if (!isEarly || waitedMs >= EARLY_MS_MAX) throw error;
-      }
-      await sleep(systemClock, POLL_MS);
-    }
+    return (await retry(WHILE_EARLY, () => simulate(from, name, args, "pending"))).call;
   }
 
   /** Finds the mined transaction with the same nonce. Wallets can replace a pending transaction, for example to raise its fee. */

@@ -1,7 +1,7 @@
 import { BaseContract, Interface, type Provider } from "ethers";
 
 import type { DevelopmentToken, L1LightClient, StakeTable } from "../../src/l1/contracts.ts";
-import type { PublicNetwork } from "./session.ts";
+import type { PublicNetwork } from "./network.ts";
 
 /** The parts of the contract ABIs that the page uses. A test compares them with the compiled contracts. */
 const VALIDATOR =

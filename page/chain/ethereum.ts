@@ -1,5 +1,8 @@
 import { BrowserProvider, Network, type Provider } from "ethers";
-import * as z from "zod";
+
+import { RpcEndpoint } from "../../src/http/rpcEndpoint.ts";
+import { systemClock } from "../../src/runtime/clock.ts";
+import { EthereumUnreachableError, RpcBatcher } from "./rpcBatcher.ts";
 
 /** Sends one EIP-1193 request to Ethereum. */
 export type AskEthereum = (method: string, params: readonly unknown[]) => Promise<unknown>;
@@ -18,12 +21,6 @@ export interface Ethereum {
 }
 
 const TIMEOUT_MS = 20_000;
-/** Maximum number of requests in a batch. */
-const BATCH_MAX = 50;
-
-class EthereumUnreachableError extends Error {
-  override readonly name = "EthereumUnreachableError";
-}
 
 export function createEthereum(chainId: number, l1Url: string | undefined, askWallet: AskEthereum): Ethereum {
   const askEndpoint = l1Url === undefined ? askNobody : overHttp(l1Url);
@@ -53,56 +50,7 @@ export function createEthereum(chainId: number, l1Url: string | undefined, askWa
 
 const askNobody: AskEthereum = () => Promise.reject(new EthereumUnreachableError("there is no connection to Ethereum"));
 
-const rpcAnswer = z.looseObject({
-  id: z.number(),
-  result: z.unknown().optional(),
-  error: z
-    .looseObject({ code: z.number().optional(), message: z.string().optional(), data: z.unknown().optional() })
-    .optional(),
-});
-
-interface Question {
-  readonly method: string;
-  readonly params: readonly unknown[];
-  readonly resolve: (result: unknown) => void;
-  readonly reject: (error: Error) => void;
-}
-
-/** Batches the requests made in one tick, so that a long list needs only a few round trips. */
 function overHttp(url: string): AskEthereum {
-  let waiting: Question[] = [];
-  const send = (): void => {
-    const all = waiting;
-    waiting = [];
-    for (let at = 0; at < all.length; at += BATCH_MAX) void sendBatch(url, all.slice(at, at + BATCH_MAX));
-  };
-  return (method, params) =>
-    new Promise((resolve, reject) => {
-      if (waiting.length === 0) setTimeout(send, 0);
-      waiting.push({ method, params, resolve, reject });
-    });
-}
-
-async function sendBatch(url: string, batch: readonly Question[]): Promise<void> {
-  try {
-    const calls = batch.map(({ method, params }, id) => ({ jsonrpc: "2.0", id, method, params }));
-    const response = await fetch(url, {
-      method: "POST",
-      headers: { "content-type": "application/json" },
-      body: JSON.stringify(calls.length === 1 ? calls[0] : calls),
-      signal: AbortSignal.timeout(TIMEOUT_MS),
-    });
-    const body: unknown = await response.json();
-    const answers = z.array(rpcAnswer).parse(Array.isArray(body) ? body : [body]);
-    for (const { id, result, error } of answers) {
-      if (error === undefined) batch[id]?.resolve(result);
-      else batch[id]?.reject(Object.assign(new Error(error.message ?? "Ethereum rejected the request"), error));
-    }
-    // This has no effect on promises that were settled above.
-    for (const { reject } of batch) reject(new EthereumUnreachableError("the Ethereum endpoint omitted a response"));
-  } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    for (const { reject } of batch)
-      reject(new EthereumUnreachableError(`the Ethereum endpoint is not responding: ${reason}`));
-  }
+  const batcher = new RpcBatcher(new RpcEndpoint({ url, timeoutMs: TIMEOUT_MS }), systemClock);
+  return (method, params) => batcher.call({ method, params });
 }

@@ -2,6 +2,7 @@ import type * as z from "zod";
 
 import * as Views from "../../src/api/views.ts";
 import * as Wire from "../../src/api/wire.ts";
+import { toJson } from "../../src/codec/json.ts";
 import { toHash, type Hash } from "../../src/crypto/hash.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import * as HandoverIndex from "../../src/protocol/HandoverIndex.ts";
@@ -114,7 +115,7 @@ export function explorer(session: Session) {
           transaction,
         } = await L1Proof.proveTransaction(verifier.transport, given, checkpoints);
         const proof = { confirmationVerifier: network.confirmationVerifier, arguments: [block, part, transaction] };
-        return JSON.stringify(proof, (_name, value: unknown) => (typeof value === "bigint" ? String(value) : value), 2);
+        return toJson(proof, 2);
       } catch (error) {
         if (error instanceof NotCheckpointedError)
           throw new Error("Ethereum doesn’t have this block yet. Try again soon.");

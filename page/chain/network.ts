@@ -1,7 +1,8 @@
 import * as z from "zod";
 
 import * as Views from "../../src/api/views.ts";
-import type { PublicNetwork } from "./session.ts";
+
+export type PublicNetwork = z.output<typeof Views.network>;
 
 /** What the visitor of a saved page trusts. */
 export interface Choices {

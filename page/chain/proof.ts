@@ -132,7 +132,7 @@ async function prove(
   const { header, finalized } = confirmed;
   const fault = await faultOf(verifier, confirmed);
   const committee = await verifier.committee(finalized.header.committee);
-  const startedAt = performance.now();
+  const startedAt = verifier.clock.monotonicMs();
   const links: { name: LinkName; state: LinkState }[] = [];
   const isWhole = (): boolean => links.every(({ state }) => state === "valid");
   const all: readonly Check[] = [
@@ -142,7 +142,7 @@ async function prove(
   for (const [name, isValid] of all) {
     links.push({ name, state: !isWhole() ? "unchecked" : isValid() ? "valid" : "broken" });
   }
-  const elapsedMs = performance.now() - startedAt;
+  const elapsedMs = verifier.clock.monotonicMs() - startedAt;
   const ofMembers = fault === "none" ? "valid" : fault === "unreachable" ? "open" : "broken";
   links.push({ name: "ethereum", state: isWhole() ? ofMembers : "unchecked" });
   return {

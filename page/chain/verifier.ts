@@ -12,7 +12,9 @@ import * as Endpoints from "../../src/sdk/transport/endpoints.ts";
 import { createTransport } from "../../src/sdk/transport/transport.ts";
 import { cachedCommittees } from "../../src/sdk/trust/committees.ts";
 import { committeeRequests, createTrust } from "../../src/sdk/trust/trust.ts";
-import type { Session } from "./session.ts";
+import type { Contracts } from "./contracts.ts";
+import type { Ethereum } from "./ethereum.ts";
+import type { PublicNetwork } from "./network.ts";
 
 /** Verifies the node's responses. It uses the SDK's components instead of its client, so that the page can show each step. */
 export interface Verifier extends Follower {
@@ -32,7 +34,9 @@ const OUTAGE_TIMEOUT_MS = 2_000;
 
 export function createVerifier(
   node: string,
-  { network, ethereum, contracts }: Omit<Session, "verifier">,
+  network: PublicNetwork,
+  ethereum: Ethereum,
+  contracts: Contracts,
   bls: FinalizedHeader.Verifier["bls"],
 ): Verifier {
   const { provider, isUnreachable } = ethereum;

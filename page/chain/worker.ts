@@ -8,13 +8,14 @@ import {
   type GenuineCode,
 } from "../../src/l1/deployment/genuineContracts.ts";
 import { staking } from "../../src/l1/staking/staking.ts";
+import { messageOf } from "../../src/runtime/errors.ts";
 import { EndpointsError, ProblemError } from "../../src/sdk/errors.ts";
 import { createWasmBls } from "./blsWasm.ts";
 import { calls, RefusedError } from "./calls.ts";
 import { contractsOf } from "./contracts.ts";
 import { createEthereum, type AskEthereum } from "./ethereum.ts";
 import { explorer } from "./explorer.ts";
-import { networkOf, type Choices } from "./network.ts";
+import { networkOf, type Choices, type PublicNetwork } from "./network.ts";
 import type { Session } from "./session.ts";
 import { createVerifier } from "./verifier.ts";
 
@@ -85,11 +86,11 @@ let session: Session | undefined;
 let answers: Readonly<Record<string, unknown>> = {};
 
 /** `text` is the node's network description, possibly from the cache. */
-async function open(node: string, text: string, choices: Choices | undefined): Promise<Session["network"]> {
+async function open(node: string, text: string, choices: Choices | undefined): Promise<PublicNetwork> {
   const network = networkOf(text, choices);
   const ethereum = createEthereum(network.chainId, network.l1Url, askWallet);
   const contracts = contractsOf(network, ethereum.provider);
-  const verifier = createVerifier(node, { network, ethereum, contracts }, await bls);
+  const verifier = createVerifier(node, network, ethereum, contracts, await bls);
   session = { network, ethereum, contracts, verifier };
   answers = methodsOf(session);
   return network;
@@ -114,7 +115,7 @@ async function answer(id: number, name: string, args: readonly unknown[]): Promi
     const value: unknown = await Reflect.apply(method, undefined, [...args]);
     post({ id, value });
   } catch (error) {
-    post({ id, kind: kindOf(error), message: error instanceof Error ? error.message : String(error) });
+    post({ id, kind: kindOf(error), message: messageOf(error) });
   }
 }
 

@@ -1,12 +1,14 @@
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 
-import { connection } from "../connection.ts";
+import { isHex } from "../../src/codec/hex.ts";
 import { rollupsIn } from "../blockFeed.ts";
+import { connection } from "../connection.ts";
 import { Icon } from "./basics.tsx";
 import { announce } from "./notice.tsx";
 
-const HASH = /^0x[0-9a-f]{64}$/;
+/** 0x and 32 bytes. */
+const HASH_LENGTH = 66;
 
 /** Returns the route for a search term, or undefined if nothing matches. */
 async function find(text: string): Promise<string | undefined> {
@@ -19,7 +21,7 @@ async function find(text: string): Promise<string | undefined> {
     if (BigInt(digits) <= status.height) return `blocks/${digits}`;
     return (await remote.newestOf(BigInt(digits))) === undefined ? undefined : `rollups/${digits}`;
   }
-  if (!HASH.test(text)) {
+  if (!isHex(text) || text.length !== HASH_LENGTH) {
     const named = Object.entries(await remote.names()).find(([, name]) => name.toLowerCase().startsWith(text));
     return named === undefined ? undefined : `validators/${named[0]}`;
   }

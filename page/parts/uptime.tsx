@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 
+import { systemClock } from "../../src/runtime/clock.ts";
 import { date, percent, span, time } from "../format.ts";
 import type { Uptime } from "../uptime.ts";
 import { Section } from "./basics.tsx";
@@ -9,7 +10,7 @@ const DAY_MS = 86_400_000;
 /** A validator's uptime, with one bar per period. */
 export function UptimeSection({ uptime, name }: { readonly uptime: Uptime; readonly name: string }): JSX.Element {
   const { share, periods, fromMs } = uptime;
-  const lengthMs = Date.now() - fromMs;
+  const lengthMs = systemClock.wallMs() - fromMs;
   return (
     <Section title="Uptime" from="node">
       <p>

@@ -1,5 +1,6 @@
 import type { ComponentChildren, JSX } from "preact";
 
+import { systemClock } from "../../src/runtime/clock.ts";
 import type { Seat } from "../chain/proof.ts";
 import { connection } from "../connection.ts";
 import { date, penalty, percent, span, time, tokens } from "../format.ts";
@@ -178,7 +179,7 @@ function Rules({ terms }: Pick<Market, "terms">): JSX.Element {
   const { symbol, unbondingMs, rotationMs, bond, minSeatStake, aheadMs } = terms;
   const { network } = connection();
   const all = fullPenaltyFrom(terms);
-  const today = penalty(highestPenalty(terms, Date.now() + aheadMs));
+  const today = penalty(highestPenalty(terms, systemClock.wallMs() + aheadMs));
   return (
     <div class="two even">
       <section>

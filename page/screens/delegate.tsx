@@ -87,7 +87,7 @@ function Form({ market, validator }: FormProps): JSX.Element {
       <Namesakes validator={validator} />
       <Doubts answer={doubts} />
       {connected !== undefined && (
-        <Unused approved={funds.value?.approved ?? 0n} {...{ symbol }} onChange={funds.refetch} />
+        <Unused approved={funds.value?.approved ?? 0n} symbol={symbol} onChange={funds.refetch} />
       )}
       <div class="two even">
         <div>
@@ -137,7 +137,9 @@ function Form({ market, validator }: FormProps): JSX.Element {
           <Risk terms={terms} validator={validator} amount={amount} />
         </div>
         <Review
-          {...{ market, validator, amount }}
+          market={market}
+          validator={validator}
+          amount={amount}
           isReady={amount > 0n && problem === "" && doubts.value !== undefined}
           onFailure={funds.refetch}
         />

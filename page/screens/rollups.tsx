@@ -1,6 +1,7 @@
 import type { JSX } from "preact";
 
 import type { Gap } from "../../src/l1/rpc/pastEvents.ts";
+import { systemClock } from "../../src/runtime/clock.ts";
 import { partOf, rollupsIn, timeOf, useBlockFeed } from "../blockFeed.ts";
 import type { Summary } from "../chain/explorer.ts";
 import type { Lease } from "../chain/leases.ts";
@@ -185,6 +186,7 @@ function Leases({ leases, gap }: LeasesProps): JSX.Element {
     if (gap !== undefined) return <Missing what="Its leases are unknown" gap={gap} />;
     return <p class="soft">No lease. This rollup shares the open capacity with everyone else.</p>;
   }
+  const nowMs = systemClock.wallMs();
   return (
     <>
       {leases.map(({ bytesPerSecond, fromMs, untilMs }) => (
@@ -192,7 +194,7 @@ function Leases({ leases, gap }: LeasesProps): JSX.Element {
           key={`${String(fromMs)} ${String(untilMs)} ${String(bytesPerSecond)}`}
           of={[
             ["Guaranteed", `${bytes(bytesPerSecond)} per second`],
-            [Date.now() < fromMs ? "From" : "Until", date(Date.now() < fromMs ? fromMs : untilMs)],
+            [nowMs < fromMs ? "From" : "Until", date(nowMs < fromMs ? fromMs : untilMs)],
           ]}
         />
       ))}

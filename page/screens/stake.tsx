@@ -166,7 +166,9 @@ function Stake({ market, holdings, isOwn, onChange }: StakeProps): JSX.Element {
         const own = sum(exposed.filter(({ id }) => id === validator.id).map(({ amount }) => amount));
         return (
           own > 0n &&
-          validator.slashedAtMs !== undefined && <Slashed key={validator.id} {...{ validator, terms, own, onChange }} />
+          validator.slashedAtMs !== undefined && (
+            <Slashed key={validator.id} validator={validator} terms={terms} own={own} onChange={onChange} />
+          )
         );
       })}
       <dl class="big">
@@ -178,7 +180,9 @@ function Stake({ market, holdings, isOwn, onChange }: StakeProps): JSX.Element {
         <Figure name={isOwn ? "In your wallet" : "In its wallet"} value={tokens(balance)} />
       </dl>
       <Missing what="The stake includes all rewards. We can’t tell how much of it they are" gap={gap} />
-      {delegations.length > 0 && <Delegations {...{ market, delegations, isOwn, onChange }} />}
+      {delegations.length > 0 && (
+        <Delegations market={market} delegations={delegations} isOwn={isOwn} onChange={onChange} />
+      )}
       {tickets.length > 0 && (
         <Section title="Withdrawals">
           <Table id="tickets" columns={[["Ticket"], ["Amount", "n"], ["Available"], [<span class="sr">Actions</span>]]}>
@@ -186,7 +190,10 @@ function Stake({ market, holdings, isOwn, onChange }: StakeProps): JSX.Element {
               <TicketRow
                 key={each.ticket.number}
                 {...each}
-                {...{ isOwn, onChange, now, symbol }}
+                isOwn={isOwn}
+                onChange={onChange}
+                now={now}
+                symbol={symbol}
                 unbondingMs={terms.unbondingMs}
               />
             ))}

@@ -2,6 +2,7 @@ import type { JSX } from "preact";
 
 import type { Validator } from "../../src/l1/staking/stakeData.ts";
 import type { ValidatorEvent } from "../../src/l1/staking/validatorRecord.ts";
+import { systemClock } from "../../src/runtime/clock.ts";
 import { connection } from "../connection.ts";
 import { date, penalty, percent, share, span, time, tokens } from "../format.ts";
 import { Facts, Hash, Head, Icon, Loaded, Section, Source } from "../parts/basics.tsx";
@@ -98,7 +99,7 @@ function About({ market: { terms, yields }, validator, onChange }: AboutProps): 
                 ["Seat in the next committee", hasSeat ? "yes" : "no"],
                 ["Operator’s stake", `${tokens(own)} ${symbol}`],
                 ["Operator’s bond", slashedAtMs === undefined ? `${tokens(terms.bond, 0)} ${symbol}` : "forfeited"],
-                ["Highest penalty today", penalty(highestPenalty(terms, Date.now() + terms.aheadMs))],
+                ["Highest penalty today", penalty(highestPenalty(terms, systemClock.wallMs() + terms.aheadMs))],
                 ["Slashed", slashedAtMs === undefined ? "never" : date(slashedAtMs)],
               ]}
             />

@@ -1,4 +1,5 @@
 import type { PageMessage, View } from "../../src/api/walletMessages.ts";
+import { urlBelow } from "../../src/http/httpAddress.ts";
 import { createStore } from "../store.ts";
 
 /** The state sent by the command. Undefined until its first message. */
@@ -6,11 +7,11 @@ export const view = createStore<View | undefined>(undefined);
 /** Whether the connection to the command was lost, most likely because the user stopped it. */
 export const isLost = createStore(false);
 
-/** The base path, which ends with this page's access token. */
-const ADDRESS = location.pathname.replace(/\/$/, "");
+/** The base URL, which ends with this page's access token. */
+const ADDRESS = location.origin + location.pathname;
 
 export function listen(): void {
-  const source = new EventSource(`${ADDRESS}/view`);
+  const source = new EventSource(urlBelow(ADDRESS, "/view"));
   source.addEventListener("open", () => {
     isLost.set(false);
   });
@@ -27,6 +28,6 @@ export function listen(): void {
 export async function tell(message: PageMessage): Promise<void> {
   const body = JSON.stringify(message);
   const headers = { "content-type": "application/json" };
-  const answer = await fetch(`${ADDRESS}/messages`, { method: "POST", headers, body });
+  const answer = await fetch(urlBelow(ADDRESS, "/messages"), { method: "POST", headers, body });
   if (!answer.ok) throw new Error(await answer.text());
 }
