@@ -1,5 +1,6 @@
 import type * as z from "zod";
 
+import type { ProblemCode } from "../api/problemKinds.ts";
 import { Height, type NamespaceId } from "../protocol/scalars.ts";
 import { assert } from "../runtime/assert.ts";
 import { systemClock } from "../runtime/clock.ts";
@@ -22,7 +23,7 @@ import { committeeRequests, createTrust } from "./trust/trust.ts";
 export const ENDPOINTS_MAX = 64;
 
 /** Problem codes that mean "not found". */
-const ABSENT: ReadonlySet<string> = new Set(["unknown-finalization", "unknown-handover", "unknown-committee"]);
+const ABSENT: readonly ProblemCode[] = ["unknown-finalization", "unknown-handover", "unknown-committee"];
 
 const globalFetch: Fetch = (url, init) => globalThis.fetch(url, init);
 

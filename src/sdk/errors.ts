@@ -1,3 +1,4 @@
+import type { ProblemCode } from "../api/problemKinds.ts";
 import type { Problem } from "../api/views.ts";
 import { toJson } from "../codec/json.ts";
 import type { Hash } from "../crypto/hash.ts";
@@ -70,6 +71,14 @@ export class PendingError extends SdkError {
   override readonly name = "PendingError";
 }
 
+/**
+ * Whether an endpoint rejected the request with one of these codes. The compiler checks them against the API, but
+ * `ProblemError.code` stays a string, because a later node may send a code that this release does not know.
+ */
+export function hasCode(error: unknown, codes: readonly ProblemCode[]): boolean {
+  return error instanceof ProblemError && codes.some((code) => code === error.code);
+}
+
 const TOO_MANY_REQUESTS = 429;
 
 /** Whether the endpoint is temporarily out of capacity. */
@@ -78,12 +87,11 @@ export function isBusy(error: unknown): error is ProblemError {
 }
 
 /** Codes of other temporary problems. */
-const TRANSIENT: ReadonlySet<string> = new Set(["internal", "not-ready", "unknown-finalization"]);
+const TRANSIENT: readonly ProblemCode[] = ["internal", "not-ready", "unknown-finalization"];
 
 /** Whether the same request may succeed later. */
 export function isTransient(error: unknown): error is EndpointsError | ProblemError {
-  if (error instanceof EndpointsError || isBusy(error)) return true;
-  return error instanceof ProblemError && TRANSIENT.has(error.code);
+  return error instanceof EndpointsError || isBusy(error) || hasCode(error, TRANSIENT);
 }
 
 /** Why an endpoint's response could not be verified. */

@@ -1,9 +1,10 @@
+import type { ProblemCode } from "../../api/problemKinds.ts";
 import type { Hash } from "../../crypto/hash.ts";
 import * as Confirmation from "../../lightclient/confirmation.ts";
 import type { NamespaceId } from "../../protocol/scalars.ts";
 import * as Transaction from "../../protocol/Transaction.ts";
 import { sleep, type Clock } from "../../runtime/clock.ts";
-import { isTransient, ProblemError, VerificationError } from "../errors.ts";
+import { hasCode, isTransient, VerificationError } from "../errors.ts";
 import * as Endpoints from "../transport/endpoints.ts";
 import { withFreshAnchor, type ProofReader } from "../trust/finality.ts";
 import { requireProven, type Trust } from "../trust/trust.ts";
@@ -15,7 +16,7 @@ export interface Confirmer extends ProofReader {
 }
 
 /** Problem codes that mean that the transaction is not final yet. */
-const NOT_FINAL: ReadonlySet<string> = new Set(["unknown-transaction", "transaction-pending"]);
+const NOT_FINAL: readonly ProblemCode[] = ["unknown-transaction", "transaction-pending"];
 
 /** Undefined while the transaction is not final. */
 export function confirmation(
@@ -75,11 +76,11 @@ export async function waitForFinality(
 }
 
 /** Returns undefined if the endpoints reject the request with one of these codes. */
-export async function unless<T>(codes: ReadonlySet<string>, answer: Promise<T>): Promise<T | undefined> {
+export async function unless<T>(codes: readonly ProblemCode[], answer: Promise<T>): Promise<T | undefined> {
   try {
     return await answer;
   } catch (error) {
-    if (error instanceof ProblemError && codes.has(error.code)) return undefined;
+    if (hasCode(error, codes)) return undefined;
     throw error;
   }
 }

@@ -5,7 +5,7 @@ import * as Transaction from "../../protocol/Transaction.ts";
 import { sleep, type Clock } from "../../runtime/clock.ts";
 import { backoffMs, type Backoff } from "../../runtime/retry.ts";
 import type { Queued, Submission } from "../client.ts";
-import { BusyError, isBusy, isTransient, PendingError, ProblemError, VerificationError } from "../errors.ts";
+import { BusyError, hasCode, isBusy, isTransient, PendingError, ProblemError, VerificationError } from "../errors.ts";
 import * as Endpoints from "../transport/endpoints.ts";
 import { confirmation, requireConfirmed, unlessUnavailable, type Confirmer } from "./confirmation.ts";
 import { SubmissionWindow } from "./window.ts";
@@ -152,7 +152,7 @@ function createRetries(clock: Clock, deadlineMs: number, signal: AbortSignal): (
 }
 
 function isRepeated(error: unknown): boolean {
-  return error instanceof ProblemError && error.code === "duplicate-transaction";
+  return hasCode(error, ["duplicate-transaction"]);
 }
 
 function requireSame(endpoint: string, given: Hash, expected: Hash): void {

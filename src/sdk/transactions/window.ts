@@ -1,5 +1,5 @@
 import type { CancelTimer, Clock } from "../../runtime/clock.ts";
-import { BusyError, isBusy, type ProblemError } from "../errors.ts";
+import { BusyError, hasCode, isBusy, type ProblemError } from "../errors.ts";
 
 /** The backoff if a busy endpoint does not request one. */
 const BACKOFF_MS = 500;
@@ -52,7 +52,7 @@ export class SubmissionWindow {
   #refused(refusal: ProblemError): void {
     const nowMs = this.#clock.monotonicMs();
     const known = this.#congestion;
-    const limit = refusal.code === "overloaded" ? this.#inFlight - 1 : 0;
+    const limit = hasCode(refusal, ["overloaded"]) ? this.#inFlight - 1 : 0;
     const growsAtMs = nowMs + Math.min(refusal.retryAfterMs ?? BACKOFF_MS, BACKOFF_MS_MAX);
     this.#congestion =
       known === undefined || known.growsAtMs <= nowMs

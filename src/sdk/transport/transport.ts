@@ -1,10 +1,11 @@
 import * as z from "zod";
 
+import type { ProblemCode } from "../../api/problemKinds.ts";
 import * as Views from "../../api/views.ts";
 import { requestTo, urlBelow, withoutSecrets } from "../../http/httpAddress.ts";
 import { sleep, type Clock } from "../../runtime/clock.ts";
 import { messageOf, reasonOf } from "../../runtime/errors.ts";
-import { EndpointsError, isBusy, PendingError, ProblemError, SdkError, VerificationError } from "../errors.ts";
+import { EndpointsError, hasCode, isBusy, PendingError, ProblemError, SdkError, VerificationError } from "../errors.ts";
 import { race, type Attempt, type Failure, type Verdict } from "./race.ts";
 
 /** The part of `fetch` that the SDK uses. */
@@ -61,7 +62,7 @@ export interface Transport {
 }
 
 /** Problems that are specific to one endpoint, so the request may succeed on another. */
-const ENDPOINT_SPECIFIC: ReadonlySet<string> = new Set([
+const ENDPOINT_SPECIFIC: readonly ProblemCode[] = [
   "internal",
   "not-ready",
   "overloaded",
@@ -74,7 +75,7 @@ const ENDPOINT_SPECIFIC: ReadonlySet<string> = new Set([
   "unknown-handover",
   "unknown-committee",
   "transaction-pending",
-]);
+];
 
 export function createTransport(options: TransportOptions): Transport {
   const { clock, requestTimeoutMs, answerBytesMax } = options;
@@ -139,7 +140,7 @@ function verdictOf({ method }: Request, error: unknown): Verdict {
   if (error instanceof PendingError) return "others";
   if (!(error instanceof ProblemError)) return "next";
   if (method === "POST" && isBusy(error)) return "others";
-  return ENDPOINT_SPECIFIC.has(error.code) ? "next" : "end";
+  return hasCode(error, ENDPOINT_SPECIFIC) ? "next" : "end";
 }
 
 /** The response is too large or malformed. */
@@ -155,7 +156,7 @@ function mostInformative(failures: readonly Failure[]): SdkError {
   const errors = failures.map(({ error }) => error).filter((error) => error instanceof SdkError);
   return (
     errors.find((error) => error instanceof PendingError) ??
-    errors.find((error) => error instanceof ProblemError && !ENDPOINT_SPECIFIC.has(error.code)) ??
+    errors.find((error) => error instanceof ProblemError && !hasCode(error, ENDPOINT_SPECIFIC)) ??
     errors.find((error) => error instanceof VerificationError) ??
     errors[0] ??
     new EndpointsError(
