@@ -79,6 +79,22 @@ describe("a taker", () => {
     ]);
   });
 
+  it("says why a market maker gave no quote", async () => {
+    const quote = (respond: () => Promise<Response>, timeoutMs = 60_000): Promise<Swap> => {
+      vi.spyOn(globalThis, "fetch").mockImplementation(respond);
+      const request = { pays: { chain: chains[0], token, amount: 1n }, gets: { chain: chains[1], token, amount: 1n } };
+      return quoteSwap(nodeWith(0), "http://127.0.0.1/", request, { timeoutMs });
+    };
+    const failed = (reason: string): object => ({ name: "EndpointsError", failures: [{ reason }] });
+    await expect(quote(() => new Promise(() => undefined), 1)).rejects.toMatchObject(failed("no response within 1 ms"));
+    await expect(quote(() => Promise.reject(new Error("refused")))).rejects.toMatchObject(failed("refused"));
+    const page = new Response("<html>", { status: 502 });
+    await expect(quote(() => Promise.resolve(page))).rejects.toMatchObject(failed("status 502 without a swap"));
+    const problem = { type: "", title: "", status: 429, code: "busy", detail: "", values: { retryAfterMs: 7 } };
+    const refusal = Response.json(problem, { status: 429 });
+    await expect(quote(() => Promise.resolve(refusal))).rejects.toMatchObject({ code: "busy", retryAfterMs: 7 });
+  });
+
   it("SWAP-7: rejects terms that differ from the request or expire too late", async () => {
     const quote = (offered: Swap): Promise<Swap> => {
       vi.spyOn(globalThis, "fetch").mockResolvedValue(Response.json({ swap: swapToJson(offered) }));
