@@ -2,17 +2,19 @@ import { readFileSync } from "node:fs";
 
 import { z } from "zod";
 
+import { hexText } from "../../codec/schemas.ts";
 import { toHash } from "../../crypto/hash.ts";
+import { messageOf } from "../../runtime/errors.ts";
 import { SetupError } from "../../runtime/exitCode.ts";
 
-const address = z
-  .string()
-  .regex(/^0x[0-9a-fA-F]{40}$/, "expected 20 bytes of hexadecimal")
-  .transform((text): `0x${string}` => `0x${text.slice(2).toLowerCase()}`);
-const hash = z
-  .string()
-  .regex(/^0x[0-9a-f]{64}$/, "expected 32 bytes of lower-case hexadecimal")
-  .transform((text) => toHash(text));
+const address = hexText({ bytes: 20, message: "expected 20 bytes of hexadecimal" }).transform(
+  (text): `0x${string}` => `0x${text.slice(2).toLowerCase()}`,
+);
+const hash = hexText({
+  bytes: 32,
+  isLowerCase: true,
+  message: "expected 32 bytes of lower-case hexadecimal",
+}).transform((text) => toHash(text));
 
 const schema = z.object({
   chainId: z.int().positive(),
@@ -95,6 +97,6 @@ function read(path: string): string {
   try {
     return readFileSync(path, "utf8");
   } catch (error) {
-    throw new AddressBookError(`${path} cannot be read: ${error instanceof Error ? error.message : String(error)}`);
+    throw new AddressBookError(`${path} cannot be read: ${messageOf(error)}`);
   }
 }

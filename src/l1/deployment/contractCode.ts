@@ -4,12 +4,14 @@ import { dataLength, type InterfaceAbi } from "ethers";
 import { z } from "zod";
 
 import type { Hex } from "../../codec/hex.ts";
+import { hexPattern } from "../../codec/schemas.ts";
 import { compiledPath, type ContractName } from "../contracts.ts";
 import { creationCodeOf } from "./creations.ts";
 import type { DeployedCode } from "./deployedCode.ts";
 import type { GenuineCode } from "./genuineContracts.ts";
 
-export const hexData = z.custom<Hex>((value) => typeof value === "string" && /^0x([0-9a-f]{2})*$/.test(value));
+const CODE = hexPattern({ isLowerCase: true });
+export const hexData = z.custom<Hex>((value) => typeof value === "string" && CODE.test(value));
 export const places = z.array(z.object({ start: z.int(), length: z.int() }));
 const compiledSchema = z.object({
   abi: z.custom<InterfaceAbi>((value) => Array.isArray(value)),

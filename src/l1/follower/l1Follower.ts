@@ -5,6 +5,8 @@ import { FIRST_COMMITTEE, NO_COMMITTEE, type CommitteeId } from "../../protocol/
 import type { Clock } from "../../runtime/clock.ts";
 import { messageOf } from "../../runtime/errors.ts";
 import type { Logger } from "../../runtime/logger.ts";
+import { Notifier } from "../../runtime/notifier.ts";
+import { Serial } from "../../runtime/serial.ts";
 import type { EndpointHealth } from "../rpc/endpoint.ts";
 import { unlessDropped } from "../rpc/history.ts";
 import { isL1Unavailable } from "../rpc/l1Errors.ts";
@@ -41,13 +43,14 @@ export class L1Follower implements L1View {
   /** Hashes of older blocks. Nothing links them to the newest final block, so they are read again when that changes. */
   readonly #older = new Map<bigint, Hash>();
   readonly #wanted = new Set<bigint>();
+  /** Ends the pause between two reads when a block is wanted. */
+  readonly #wakeup = new Notifier();
+  readonly #reads = new Serial();
+  readonly #stopping = new AbortController();
   #reachable = false;
   #lastError: string | undefined;
   #loggedAt = Number.NEGATIVE_INFINITY;
-  #stopped = false;
-  #wake: (() => void) | undefined;
-  #loop: Promise<void> = Promise.resolve();
-  #turn: Promise<boolean> = Promise.resolve(true);
+  #loop: Promise<void> | undefined;
 
   constructor(options: L1FollowerOptions) {
     this.#options = options;
@@ -72,7 +75,7 @@ export class L1Follower implements L1View {
     if (known !== undefined || number < 0n || number > (this.#state.block?.number ?? -1n)) return known;
     if (this.#wanted.size < WANTED_MAX && !this.#wanted.has(number)) {
       this.#wanted.add(number);
-      this.#wake?.();
+      this.#wakeup.notify();
     }
     return undefined;
   }
@@ -138,8 +141,7 @@ export class L1Follower implements L1View {
 
   /** Reads L1 once, after any read in progress. Resolves to whether the read succeeded. */
   refresh(): Promise<boolean> {
-    this.#turn = this.#turn.then(() => this.#ask());
-    return this.#turn;
+    return this.#reads.run(() => this.#ask());
   }
 
   /** Follows L1 until `stop`. */
@@ -149,38 +151,20 @@ export class L1Follower implements L1View {
 
   /** Resolves once the last request has finished. */
   async stop(): Promise<void> {
-    this.#stopped = true;
-    this.#wake?.();
+    this.#stopping.abort();
     await this.#loop;
-    await this.#turn;
+    await this.#reads.idle();
   }
 
   async #follow(): Promise<void> {
-    while (!this.#stopped) {
-      await this.refresh();
-      if (!this.#isStopped()) await this.#pause();
-    }
-  }
-
-  // This is a method because TypeScript would otherwise narrow the flag across the loop's `await`.
-  #isStopped(): boolean {
-    return this.#stopped;
-  }
-
-  #pause(): Promise<void> {
     const { clock, pollMs } = this.#options;
-    return new Promise((resolve) => {
-      const cancel = clock.setTimer(pollMs, () => {
-        this.#wake?.();
-      });
-      this.#wake = () => {
-        this.#wake = undefined;
-        cancel();
-        resolve();
-      };
+    const { signal } = this.#stopping;
+    while (!signal.aborted) {
+      await this.refresh();
       // While L1 is down, requested blocks stay pending, and skipping the pause would turn this into a busy loop.
-      if (this.#reachable && this.#wanted.size > 0) this.#wake();
-    });
+      if (this.#reachable && this.#wanted.size > 0) continue;
+      await this.#wakeup.wait({ signal, timeout: { clock, ms: pollMs } });
+    }
   }
 
   async #ask(): Promise<boolean> {

@@ -2,10 +2,10 @@ import { decodeRlp, encodeRlp, keccak256 } from "ethers";
 import { z } from "zod";
 
 import type { Hex } from "../../codec/hex.ts";
+import { hexPattern, quantity } from "../../codec/schemas.ts";
 import type { Hash } from "../../crypto/hash.ts";
 import { messageOf } from "../../runtime/errors.ts";
 import { L1DataError } from "../rpc/l1Errors.ts";
-import { quantity } from "../../codec/schemas.ts";
 
 /** Sends a JSON-RPC request to L1. */
 export type L1Request = (method: string, params: readonly unknown[]) => Promise<unknown>;
@@ -18,7 +18,8 @@ export interface BlockHeader {
   readonly time: bigint;
 }
 
-const isHex = (value: string): value is Hex => /^0x([0-9a-fA-F]{2})*$/.test(value);
+const BYTES = hexPattern();
+const isHex = (value: string): value is Hex => BYTES.test(value);
 export const hexBytes = z.string().refine(isHex);
 /** In RLP, a number has no leading zeros, and 0 has no bytes. */
 const integer = quantity.transform((value): Hex => {

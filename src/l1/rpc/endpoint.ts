@@ -1,4 +1,5 @@
 import { quantityPattern } from "../../codec/schemas.ts";
+import { RpcEndpoint } from "../../http/rpcEndpoint.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import type { Logger } from "../../runtime/logger.ts";
 import { backoffMs, type Backoff } from "../../runtime/retry.ts";
@@ -43,7 +44,7 @@ export class Endpoint {
   /** Whether it is far behind the others. */
   lags = false;
   head: number | undefined;
-  readonly #address: string;
+  readonly #rpc: RpcEndpoint;
   readonly #options: EndpointOptions;
   /** Whether its chain id was checked since it last failed. */
   #isChecked = false;
@@ -61,7 +62,7 @@ export class Endpoint {
   #lastError: string | undefined;
 
   constructor(address: string, name: string, options: EndpointOptions) {
-    this.#address = address;
+    this.#rpc = new RpcEndpoint({ url: address, timeoutMs: options.timeoutMs });
     this.name = name;
     this.#options = options;
   }
@@ -94,11 +95,10 @@ export class Endpoint {
 
   /** Sends a request, and records how it went. */
   async ask(method: string, params: readonly unknown[], check: Check): Promise<RpcAnswer | EndpointFailure> {
-    const { timeoutMs, clock } = this.#options;
-    const askedAt = clock.monotonicMs();
+    const askedAt = this.#options.clock.monotonicMs();
     try {
       if (!this.#isChecked) await this.#checkChain();
-      const answer = await requestRpc(this.#address, method, params, timeoutMs);
+      const answer = await requestRpc(this.#rpc, method, params);
       this.#recovered(askedAt);
       if (answer.error === undefined) check(answer.result);
       return answer;
@@ -122,8 +122,8 @@ export class Endpoint {
 
   /** ETH-3: rejects an endpoint that serves a different chain. */
   async #checkChain(): Promise<void> {
-    const { chainId, timeoutMs } = this.#options;
-    const { result } = await requestRpc(this.#address, "eth_chainId", [], timeoutMs);
+    const { chainId } = this.#options;
+    const { result } = await requestRpc(this.#rpc, "eth_chainId", []);
     const actual = toHeight(result);
     this.#wrongChain = actual === chainId ? undefined : new L1WrongChainError(chainId, actual, this.name);
     if (this.#wrongChain !== undefined) throw this.#wrongChain;

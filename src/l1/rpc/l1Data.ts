@@ -1,4 +1,5 @@
 import { fromHex, isHex } from "../../codec/hex.ts";
+import { hexPattern, quantityPattern } from "../../codec/schemas.ts";
 import { toHash, type Hash } from "../../crypto/hash.ts";
 import type { Bloom } from "./bloom.ts";
 import { L1DataError } from "./l1Errors.ts";
@@ -73,15 +74,18 @@ function record(value: unknown, what: string): Fields {
   return Object.fromEntries(Object.entries(value));
 }
 
+const QUANTITY = quantityPattern(256);
+const HASH = hexPattern({ bytes: 32 });
+
 function quantity(fields: Fields, name: string): bigint {
   const value = fields[name];
-  if (typeof value !== "string" || !/^0x[0-9a-fA-F]{1,64}$/.test(value)) throw wrong(fields, name, "number");
+  if (typeof value !== "string" || !QUANTITY.test(value)) throw wrong(fields, name, "number");
   return BigInt(value);
 }
 
 function hash(fields: Fields, name: string): Hash {
   const value = fields[name];
-  if (typeof value !== "string" || !/^0x[0-9a-fA-F]{64}$/.test(value)) throw wrong(fields, name, "32-byte hash");
+  if (typeof value !== "string" || !HASH.test(value)) throw wrong(fields, name, "32-byte hash");
   return toHash(value.toLowerCase());
 }
 

@@ -1,6 +1,7 @@
 import type { Provider, TransactionReceipt, TransactionResponse } from "ethers";
 
 import { sleep, type Clock } from "../../runtime/clock.ts";
+import { backoffMs, type Backoff } from "../../runtime/retry.ts";
 import { isL1Unavailable } from "./l1Errors.ts";
 
 /** A transaction that a node has accepted. */
@@ -21,8 +22,7 @@ export interface ReceiptOptions {
 }
 
 /** Development chains mine at once, so the pause starts short and doubles. */
-const POLL_FIRST_MS = 25;
-const POLL_MAX_MS = 1_000;
+const POLL: Backoff = { firstMs: 25, maxMs: 1_000 };
 /** A replacement may have been mined this many blocks before the wait began. */
 const BLOCKS_BEFORE = 32;
 
@@ -34,7 +34,7 @@ export async function awaitReceipt(sent: Sent, options: ReceiptOptions): Promise
   const { clock, signal, patienceMs = Infinity } = options;
   const deadlineMs = clock.monotonicMs() + patienceMs;
   const look = watch(sent);
-  for (let pauseMs = POLL_FIRST_MS; signal?.aborted !== true; pauseMs = Math.min(2 * pauseMs, POLL_MAX_MS)) {
+  for (let looks = 1; signal?.aborted !== true; looks++) {
     try {
       const outcome = await look();
       if (outcome !== undefined) return outcome;
@@ -42,7 +42,7 @@ export async function awaitReceipt(sent: Sent, options: ReceiptOptions): Promise
       if (!isL1Unavailable(error)) throw error;
     }
     if (clock.monotonicMs() >= deadlineMs) break;
-    await sleep(clock, pauseMs, signal);
+    await sleep(clock, backoffMs(POLL, looks), signal);
   }
   return undefined;
 }
