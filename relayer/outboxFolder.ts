@@ -1,17 +1,18 @@
 import { renameSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 
-import { sleep, type Clock } from "../src/runtime/clock.ts";
+import type { Clock } from "../src/runtime/clock.ts";
 import { messageOf } from "../src/runtime/errors.ts";
 import { ExpectedError } from "../src/runtime/exitCode.ts";
 import type { Logger } from "../src/runtime/logger.ts";
+import { retry, type Backoff } from "../src/runtime/retry.ts";
 import type { Unlock } from "../src/storage/fileSystem.ts";
 import { FolderInUseError, lockFolder } from "./backends/folderLock.ts";
 import { discard, isShortage } from "./discard.ts";
 import { KeyInUseError, openLevelStore, type LevelStore } from "./tx/levelStore.ts";
 import { decodeRecord, recordKey } from "./tx/records.ts";
 
-const LOCK_RETRY_MS = 250;
+const LOCK_BACKOFF: Backoff = { firstMs: 250, maxMs: 250 };
 
 export interface OutboxFolderOptions {
   readonly folder: string;
@@ -30,18 +31,16 @@ export class OutboxUnavailableError extends ExpectedError {
  * OUT-5: opens the outbox on disk, and replaces it with an empty one whenever it turns out to be damaged. Rejects with
  * `KeyInUseError` if another process keeps it open.
  */
-export async function openOutboxFolder(options: OutboxFolderOptions): Promise<LevelStore> {
+export function openOutboxFolder(options: OutboxFolderOptions): Promise<LevelStore> {
   const { folder, patienceMs, clock, logger } = options;
   const deadline = clock.monotonicMs() + patienceMs;
-  for (let attempt = 0; ; attempt++) {
-    try {
-      return await openLocked(options);
-    } catch (error) {
-      if (!(error instanceof KeyInUseError) || clock.monotonicMs() >= deadline) throw error;
-      if (attempt === 0) logger.warn("another process has the outbox open: waiting for it to exit", { folder });
-    }
-    await sleep(clock, LOCK_RETRY_MS);
-  }
+  const isTransient = (error: unknown): boolean => error instanceof KeyInUseError && clock.monotonicMs() < deadline;
+  let hasWarned = false;
+  const onFailure = (): void => {
+    if (!hasWarned) logger.warn("another process has the outbox open: waiting for it to exit", { folder });
+    hasWarned = true;
+  };
+  return retry({ clock, backoff: LOCK_BACKOFF, isTransient, onFailure }, () => openLocked(options));
 }
 
 async function openLocked({ folder, logger }: OutboxFolderOptions): Promise<LevelStore> {

@@ -5,6 +5,7 @@ import { runMigrations, type PgQueryResult } from "bullmq";
 
 import type { CancelTimer, Clock } from "../../src/runtime/clock.ts";
 import { codeOf, messageOf } from "../../src/runtime/errors.ts";
+import { every } from "../../src/runtime/every.ts";
 import type { Logger } from "../../src/runtime/logger.ts";
 import { discard, isShortage } from "../discard.ts";
 import { BackendUnavailableError } from "./backend.ts";
@@ -45,7 +46,7 @@ export class QueueDatabase {
   static async open(folder: string, clock: Clock, logger: Logger): Promise<QueueDatabase> {
     const database = new QueueDatabase(folder, clock, logger);
     await database.#db;
-    database.#scheduleMaintenance();
+    database.#cancel = every(clock, MAINTAIN_EVERY_MS, () => database.#vacuum());
     return database;
   }
 
@@ -114,12 +115,9 @@ export class QueueDatabase {
     return new BackendUnavailableError(`the queue's database in ${this.#folder} cannot be opened: ${describe(error)}`);
   }
 
-  #scheduleMaintenance(): void {
-    this.#cancel = this.#clock.setTimer(MAINTAIN_EVERY_MS, () => {
-      this.#scheduleMaintenance();
-      maintain((statement) => this.query(statement)).catch((error: unknown) => {
-        this.#logger.warn("the queue's database could not be vacuumed", { error: describe(error) });
-      });
+  #vacuum(): void {
+    maintain((statement) => this.query(statement)).catch((error: unknown) => {
+      this.#logger.warn("the queue's database could not be vacuumed", { error: describe(error) });
     });
   }
 }

@@ -3,6 +3,8 @@ import { Redis, type RedisOptions } from "ioredis";
 
 import { systemClock } from "../../src/runtime/clock.ts";
 import type { Logger } from "../../src/runtime/logger.ts";
+import { backoffMs, type Backoff } from "../../src/runtime/retry.ts";
+import { withTimeout } from "../../src/runtime/timeLimit.ts";
 import { BackendError, BackendUnavailableError, type BackendKind, type QueueBackend } from "./backend.ts";
 import { tlsFor } from "./redisTls.ts";
 import { parseSentinelUrl } from "./redisUrl.ts";
@@ -11,7 +13,7 @@ import { parseSentinelUrl } from "./redisUrl.ts";
 const COMMAND_TIMEOUT_MS = 5_000;
 /** The socket timeout for workers, which block for up to ten seconds while waiting for a job. */
 const WORKER_SILENCE_MS = 12_000;
-const RECONNECT_MAX_MS = 2_000;
+const RECONNECT: Backoff = { firstMs: 100, maxMs: 2_000 };
 /** How long a worker waits after an error before fetching the next job. */
 const WORKER_RETRY_MS = 1_000;
 
@@ -85,7 +87,7 @@ function connect(target: string, tuning: Tuning): Redis {
     ...tuning,
     connectTimeout: COMMAND_TIMEOUT_MS,
     sentinelCommandTimeout: COMMAND_TIMEOUT_MS,
-    retryStrategy: (times) => Math.min(RECONNECT_MAX_MS, 50 * 2 ** Math.min(times, 8)),
+    retryStrategy: (times) => backoffMs(RECONNECT, times),
     // After a failover, the old master is a replica, so reconnect to find the new one. Returning 2 also
     // resends the failed command.
     reconnectOnError: ({ message }) =>
@@ -110,25 +112,19 @@ function logOutages(connection: Redis, logger: Logger): void {
 }
 
 /** Waits for the first connection. On a timeout, rejects with the last connection error. */
-async function ready(connection: Redis): Promise<void> {
-  await new Promise<void>((resolve, reject) => {
-    let last = "timed out";
-    const cancel = systemClock.setTimer(COMMAND_TIMEOUT_MS, () => {
-      reject(new BackendUnavailableError(`Redis is not responding: ${last}`));
-    });
+function ready(connection: Redis): Promise<void> {
+  let last = "timed out";
+  const connected = new Promise<void>((resolve, reject) => {
     const onError = (error: Error): void => {
       last = error.message;
-      if (!(toBackendError(error) instanceof BackendError)) return;
-      cancel();
-      reject(error);
+      if (toBackendError(error) instanceof BackendError) reject(error);
     };
     connection.on("error", onError);
     connection.on("sentinelError", onError);
-    connection.once("ready", () => {
-      cancel();
-      resolve();
-    });
+    connection.once("ready", resolve);
   });
+  const error = (): Error => new BackendUnavailableError(`Redis is not responding: ${last}`);
+  return withTimeout({ clock: systemClock, ms: COMMAND_TIMEOUT_MS, error }, () => connected);
 }
 
 /** Translates a Redis or Sentinel error into one that an operator can act on. */

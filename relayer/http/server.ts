@@ -1,8 +1,10 @@
-import fastifyRateLimit from "@fastify/rate-limit";
-import fastify, { type FastifyInstance } from "fastify";
+import type { FastifyInstance } from "fastify";
 
-import { limitParsing } from "../../src/http/httpParsing.ts";
+import { addHealthRoutes, type HealthReports } from "../../src/http/healthRoutes.ts";
 import { listen } from "../../src/http/listen.ts";
+import { limitRate } from "../../src/http/rateLimit.ts";
+import { createServer } from "../../src/http/server.ts";
+import { messageOf } from "../../src/runtime/errors.ts";
 import type { Logger } from "../../src/runtime/logger.ts";
 import type { Metrics } from "../metrics/metrics.ts";
 import { isAuthorized } from "./auth.ts";
@@ -53,16 +55,13 @@ export interface HttpServer {
 /** `/healthz`, `/readyz`, `/metrics` and `/status` are public. Commands require the admin token. */
 export async function startHttp(options: HttpOptions): Promise<HttpServer> {
   const { host, port, prefix = "" } = options;
-  const app = fastify({
-    rewriteUrl: ({ url = "/" }) => withoutPrefix(url, prefix),
-    bodyLimit: BODY_BYTES_MAX,
-    logger: false,
-    requestTimeout: 30_000,
-    forceCloseConnections: true,
+  const app = createServer({
+    exposure: "private",
+    bodyBytesMax: BODY_BYTES_MAX,
+    framework: { rewriteUrl: ({ url = "/" }) => withoutPrefix(url, prefix) },
   });
-  limitParsing(app.server);
-  await app.register(fastifyRateLimit, { max: REQUESTS_PER_MINUTE_MAX, timeWindow: 60_000 });
-  addReads(app, options);
+  await limitRate(app, { requestsMax: REQUESTS_PER_MINUTE_MAX, windowMs: 60_000 });
+  addHealthRoutes(app, healthReports(options));
   addAdministration(app, options);
   if (options.dashboard !== undefined) {
     // The dashboard is large, so it is only loaded if needed.
@@ -79,24 +78,28 @@ function withoutPrefix(url: string, prefix: string): string {
   return url.startsWith(prefix) && ROUTE.test(rest) ? rest : url;
 }
 
-function addReads(app: FastifyInstance, { relayer, metrics }: HttpOptions): void {
-  app.get("/healthz", async (_request, reply) => {
-    const need = relayer.need();
-    return need === undefined ? { status: "ok" } : reply.code(503).send({ status: "not healthy", reason: need });
-  });
-  app.get("/readyz", async (_request, reply) => {
-    try {
-      await relayer.checkReady();
-      return { status: "ready", role: relayer.isActive() ? "active" : "standby" };
-    } catch (error) {
-      return reply.code(503).send({ status: "not ready", reason: error instanceof Error ? error.message : "unknown" });
-    }
-  });
-  app.get("/metrics", async (_request, reply) => {
-    await relayer.measure();
-    return reply.type(metrics.registry.contentType).send(await metrics.registry.metrics());
-  });
-  app.get("/status", () => relayer.status());
+function healthReports({ relayer, metrics }: HttpOptions): HealthReports {
+  return {
+    liveness: () => {
+      const reason = relayer.need();
+      return reason === undefined
+        ? { isOk: true, body: { status: "ok" } }
+        : { isOk: false, body: { status: "not healthy", reason } };
+    },
+    readiness: async () => {
+      try {
+        await relayer.checkReady();
+        return { isOk: true, body: { status: "ready", role: relayer.isActive() ? "active" : "standby" } };
+      } catch (error) {
+        return { isOk: false, body: { status: "not ready", reason: messageOf(error) } };
+      }
+    },
+    metrics: async () => {
+      await relayer.measure();
+      return metrics.registry.metrics();
+    },
+    status: () => relayer.status(),
+  };
 }
 
 function addAdministration(app: FastifyInstance, { relayer, logger, adminToken }: HttpOptions): void {

@@ -5,6 +5,9 @@ import { computeAddress, recoverAddress, Signature } from "ethers";
 
 import { fromHex, toHex } from "../../src/codec/hex.ts";
 import { parseDerSignature } from "../../src/crypto/secp256k1.ts";
+import { systemClock } from "../../src/runtime/clock.ts";
+import { toError } from "../../src/runtime/errors.ts";
+import { withTimeout } from "../../src/runtime/timeLimit.ts";
 import { KeyError, SignerUnavailableError } from "../tx/signer.ts";
 import type { CheckedSigner } from "./checkedSigner.ts";
 import { toTransaction } from "./localSigner.ts";
@@ -60,16 +63,16 @@ export async function kmsSigner(options: KmsOptions): Promise<CheckedSigner> {
       ...(endpoint === undefined ? {} : { endpoint }),
     });
   let client = connect();
-  const call = <T>(operation: string, ask: () => Promise<T>): Promise<T> =>
-    callKms(operation, ask).catch((error: unknown) => {
+  const timeout = { clock: systemClock, ms: timeoutMs, error: () => new Error(`timed out after ${timeoutMs} ms`) };
+  const call = <T>(operation: string, ask: (abortSignal: AbortSignal) => Promise<T>): Promise<T> =>
+    callKms(operation, () => withTimeout(timeout, ask)).catch((error: unknown) => {
       // A client keeps credentials from a file forever, even after they have expired and the file has new ones.
       client = connect();
       throw error;
     });
-  const bounded = (): { readonly abortSignal: AbortSignal } => ({ abortSignal: AbortSignal.timeout(timeoutMs) });
   const readAddress = (): Promise<string> =>
-    call("GetPublicKey", async () => {
-      const { PublicKey, KeyUsage } = await client.send(new GetPublicKeyCommand({ KeyId: keyId }), bounded());
+    call("GetPublicKey", async (abortSignal) => {
+      const { PublicKey, KeyUsage } = await client.send(new GetPublicKeyCommand({ KeyId: keyId }), { abortSignal });
       if (KeyUsage === undefined || KeyUsage === "SIGN_VERIFY") return addressOf(PublicKey);
       throw new KeyError(`the KMS key's usage is ${KeyUsage}: kmsKeyId must name a key for SIGN_VERIFY`);
     });
@@ -86,14 +89,14 @@ export async function kmsSigner(options: KmsOptions): Promise<CheckedSigner> {
     sign: async (unsigned) => {
       const transaction = toTransaction(unsigned);
       const digest = transaction.unsignedHash;
-      const der = await call("Sign", async () => {
+      const der = await call("Sign", async (abortSignal) => {
         const command = new SignCommand({
           KeyId: keyId,
           Message: fromHex(digest),
           MessageType: "DIGEST",
           SigningAlgorithm: "ECDSA_SHA_256",
         });
-        return (await client.send(command, bounded())).Signature;
+        return (await client.send(command, { abortSignal })).Signature;
       });
       transaction.signature = signatureBy(address, digest, der);
       return transaction.serialized;
@@ -147,7 +150,7 @@ async function callKms<T>(operation: string, ask: () => Promise<T>): Promise<T> 
     return await ask();
   } catch (error) {
     if (error instanceof KeyError) throw error;
-    const { name, message } = error instanceof Error ? error : new Error(String(error));
+    const { name, message } = toError(error);
     const text = `KMS ${operation}: ${name}: ${message.slice(0, 300)}`;
     throw isPermanent(error) ? new KeyError(text) : new SignerUnavailableError(text, { cause: error });
   }

@@ -1,10 +1,11 @@
-import { getAddress, Transaction } from "ethers";
+import { getAddress, toQuantity, Transaction } from "ethers";
 import { z } from "zod";
 
-import { readBoundedText } from "../../src/http/boundedBody.ts";
-import { requestTo, withoutSecrets } from "../../src/http/httpAddress.ts";
-import { sleep, type Clock } from "../../src/runtime/clock.ts";
-import { codeOf } from "../../src/runtime/errors.ts";
+import { hexText, quantity64 } from "../../src/codec/schemas.ts";
+import { NoResponseError } from "../../src/http/request.ts";
+import { RpcEndpoint, type Call, type RpcAnswer } from "../../src/http/rpcEndpoint.ts";
+import type { Clock } from "../../src/runtime/clock.ts";
+import { retry, type Backoff } from "../../src/runtime/retry.ts";
 import { KeyError, SignerUnavailableError, type UnsignedTransaction } from "../tx/signer.ts";
 import type { CheckedSigner } from "./checkedSigner.ts";
 import { toTransaction } from "./localSigner.ts";
@@ -21,14 +22,12 @@ export interface Web3SignerOptions {
 
 /** A signed transaction is its calldata plus a few hundred bytes, so a larger response cannot be valid. */
 export const ANSWER_BYTES_MAX = 1024 * 1024;
-const RETRY_FIRST_MS = 100;
+const BACKOFF: Backoff = { firstMs: 100, maxMs: 10_000 };
+const REASON_LENGTH_MAX = 300;
 
-const answerSchema = z.union([
-  z.object({ result: z.string().regex(/^0x([0-9a-fA-F]{2})+$/) }),
-  z.object({ error: z.object({ message: z.string() }) }),
-]);
+const signedSchema = z.object({ result: hexText().refine((raw) => raw !== "0x") });
 const accountsSchema = z.object({ result: z.array(z.string()) });
-const chainIdSchema = z.object({ result: z.string().regex(/^0x[0-9a-fA-F]{1,16}$/) });
+const chainIdSchema = z.object({ result: quantity64 });
 
 /**
  * KEY-2: a remote signer that speaks Ethereum JSON-RPC `eth_signTransaction`, such as Web3Signer.
@@ -37,52 +36,105 @@ const chainIdSchema = z.object({ result: z.string().regex(/^0x[0-9a-fA-F]{1,16}$
  * it does not respond.
  */
 export function web3Signer(options: Web3SignerOptions): CheckedSigner {
-  const address = getAddress(options.account);
-  const { origin } = new URL(options.url);
+  const signer = new Web3Signer(options);
+  // Callers spread a signer to wrap it, which would lose the methods of a class.
   return {
-    address,
-    check: (chainId) => check(options, chainId),
-    sign: async (unsigned) => {
-      const params = [toRpc(address, unsigned)];
-      const raw = await askWithRetries(options, { jsonrpc: "2.0", id: 1, method: "eth_signTransaction", params });
-      const signed = parseSigned(raw);
-      const asked = toTransaction(unsigned);
-      if (signed === undefined) throw new KeyError(`the signer at ${origin} did not return a signed transaction`);
-      if (signed.chainId !== asked.chainId) throw wrongChain(origin, signed.chainId, asked.chainId);
-      if (signed.unsignedHash !== asked.unsignedHash || signed.from !== address) {
-        throw new KeyError(`the signer at ${origin} signed a different transaction from the one requested`);
-      }
-      return raw;
-    },
+    address: signer.address,
+    check: (chainId) => signer.check(chainId),
+    sign: (unsigned) => signer.sign(unsigned),
   };
 }
 
-function wrongChain(origin: string, actual: bigint, wanted: bigint): KeyError {
-  return new KeyError(
-    `the signer at ${origin} signs for chain ${String(actual)}, not ${String(wanted)}: run a Web3Signer with ` +
-      `--chain-id ${String(wanted)} and set that chain's web3signerUrl (each entry of remoteClients has its own)`,
-  );
-}
+class Web3Signer {
+  readonly address: string;
+  readonly #options: Web3SignerOptions;
+  readonly #rpc: RpcEndpoint;
+  /** How errors refer to it. The rest of the URL may be secret. */
+  readonly #name: string;
 
-/**
- * A signer only has to support `eth_signTransaction`, so it may refuse these questions. The check fails if it is
- * unreachable, or if an answer shows that it cannot sign.
- */
-async function check({ url, account, timeoutMs }: Web3SignerOptions, chainId: bigint): Promise<void> {
-  const { origin } = new URL(url);
-  const call = (method: string): Promise<unknown> =>
-    post(url, { jsonrpc: "2.0", id: 1, method, params: [] }, timeoutMs);
-  const accounts = accountsSchema.safeParse(
-    await call("eth_accounts").catch((error: unknown) => {
-      if (!(error instanceof KeyError) || /HTTP 40[14]$/.test(error.message)) throw error;
-    }),
-  );
-  if (accounts.success && !accounts.data.result.some((each) => each.toLowerCase() === account.toLowerCase())) {
-    throw new KeyError(`the signer at ${origin} has no key for ${account}`);
+  constructor(options: Web3SignerOptions) {
+    const { url, account, timeoutMs } = options;
+    this.address = getAddress(account);
+    this.#options = options;
+    this.#rpc = new RpcEndpoint({ url, timeoutMs, answerBytesMax: ANSWER_BYTES_MAX });
+    this.#name = `the signer at ${new URL(url).origin}`;
   }
-  const chain = chainIdSchema.safeParse(await call("eth_chainId").catch(() => undefined));
-  const actual = chain.success ? BigInt(chain.data.result) : chainId;
-  if (actual !== chainId) throw wrongChain(origin, actual, chainId);
+
+  async sign(unsigned: UnsignedTransaction): Promise<string> {
+    const { clock, attempts } = this.#options;
+    const isTransient = (error: unknown): boolean => error instanceof SignerUnavailableError;
+    // Retrying is safe, because it signs the same transaction with the same nonce.
+    const raw = await retry({ clock, backoff: BACKOFF, attemptsMax: attempts, isTransient }, () =>
+      this.#askToSign(unsigned),
+    );
+    const signed = parseSigned(raw);
+    const asked = toTransaction(unsigned);
+    if (signed === undefined) throw new KeyError(`${this.#name} did not return a signed transaction`);
+    if (signed.chainId !== asked.chainId) throw this.#wrongChain(signed.chainId, asked.chainId);
+    if (signed.unsignedHash !== asked.unsignedHash || signed.from !== this.address) {
+      throw new KeyError(`${this.#name} signed a different transaction from the one requested`);
+    }
+    return raw;
+  }
+
+  /**
+   * A signer only has to support `eth_signTransaction`, so it may refuse these questions. The check fails if it is
+   * unreachable, or if an answer shows that it cannot sign.
+   */
+  async check(chainId: bigint): Promise<void> {
+    const { account } = this.#options;
+    const accounts = accountsSchema.safeParse(
+      await this.#call({ method: "eth_accounts", params: [] }).catch((error: unknown) => {
+        if (!(error instanceof KeyError) || /HTTP 40[14]$/.test(error.message)) throw error;
+      }),
+    );
+    if (accounts.success && !accounts.data.result.some((each) => each.toLowerCase() === account.toLowerCase())) {
+      throw new KeyError(`${this.#name} has no key for ${account}`);
+    }
+    const chain = chainIdSchema.safeParse(
+      await this.#call({ method: "eth_chainId", params: [] }).catch(() => undefined),
+    );
+    if (chain.success && chain.data.result !== chainId) throw this.#wrongChain(chain.data.result, chainId);
+  }
+
+  async #askToSign(unsigned: UnsignedTransaction): Promise<string> {
+    const answer = await this.#call({ method: "eth_signTransaction", params: [toRpc(this.address, unsigned)] });
+    const signed = signedSchema.safeParse(answer);
+    if (signed.success) return signed.data.result;
+    const reason = answer !== undefined && "error" in answer ? answer.error.message : "";
+    throw reason === ""
+      ? this.#malformed()
+      : new KeyError(`${this.#name} refused: ${reason.slice(0, REASON_LENGTH_MAX)}`);
+  }
+
+  /** Undefined if the response is JSON, but not JSON-RPC. HTTP 429 and 5xx mean that the signer is unavailable. */
+  async #call(call: Call): Promise<RpcAnswer | undefined> {
+    const { http, answer } = await this.#rpc.request(call).catch((error: unknown) => {
+      throw error instanceof NoResponseError ? this.#unavailable(error) : error;
+    });
+    if (http.status >= 500 || http.status === 429)
+      throw new SignerUnavailableError(`${this.#name} returned HTTP ${http.status}`);
+    if (!http.isOk) throw new KeyError(`${this.#name} refused: HTTP ${http.status}`);
+    if (answer === undefined && http.json() === undefined) throw this.#malformed();
+    return answer;
+  }
+
+  #unavailable({ kind, systemCode, message }: NoResponseError): SignerUnavailableError {
+    const problem =
+      kind === "oversized" ? "returned an oversized response" : `is not responding (${systemCode ?? message})`;
+    return new SignerUnavailableError(`${this.#name} ${problem}`);
+  }
+
+  #malformed(): SignerUnavailableError {
+    return new SignerUnavailableError(`${this.#name} returned a malformed response`);
+  }
+
+  #wrongChain(actual: bigint, wanted: bigint): KeyError {
+    return new KeyError(
+      `${this.#name} signs for chain ${String(actual)}, not ${String(wanted)}: run a Web3Signer with ` +
+        `--chain-id ${String(wanted)} and set that chain's web3signerUrl (each entry of remoteClients has its own)`,
+    );
+  }
 }
 
 function parseSigned(raw: string): Transaction | undefined {
@@ -93,65 +145,16 @@ function parseSigned(raw: string): Transaction | undefined {
   }
 }
 
-/** Retrying is safe, because it signs the same transaction with the same nonce. */
-async function askWithRetries(options: Web3SignerOptions, body: object): Promise<string> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await ask(options, body);
-    } catch (error) {
-      if (!(error instanceof SignerUnavailableError) || attempt >= options.attempts) throw error;
-    }
-    await sleep(options.clock, RETRY_FIRST_MS * 2 ** (attempt - 1));
-  }
-}
-
-async function ask({ url, timeoutMs }: Web3SignerOptions, body: object): Promise<string> {
-  const { origin } = new URL(url);
-  const answer = answerSchema.safeParse(await post(url, body, timeoutMs));
-  if (!answer.success) throw new SignerUnavailableError(`the signer at ${origin} returned a malformed response`);
-  if ("result" in answer.data) return answer.data.result;
-  throw new KeyError(
-    `the signer at ${origin} refused: ${withoutSecrets(answer.data.error.message, url).slice(0, 300)}`,
-  );
-}
-
-/** Returns the parsed response body. HTTP 429 and 5xx mean that the signer is unavailable. */
-async function post(url: string, body: object, timeoutMs: number): Promise<unknown> {
-  const { origin } = new URL(url);
-  try {
-    const target = requestTo(url);
-    const response = await fetch(target.url, {
-      method: "POST",
-      headers: { "content-type": "application/json", ...target.headers },
-      body: JSON.stringify(body),
-      signal: AbortSignal.timeout(timeoutMs),
-    });
-    const text = await readBoundedText(response, ANSWER_BYTES_MAX);
-    if (text === undefined) throw new SignerUnavailableError(`the signer at ${origin} returned an oversized response`);
-    if (response.ok) return JSON.parse(text);
-    if (response.status < 500 && response.status !== 429) {
-      throw new KeyError(`the signer at ${origin} refused: HTTP ${String(response.status)}`);
-    }
-    throw new SignerUnavailableError(`the signer at ${origin} returned HTTP ${String(response.status)}`);
-  } catch (error) {
-    if (error instanceof KeyError || error instanceof SignerUnavailableError) throw error;
-    // The cause may contain the full URL with credentials, so report only its code or name.
-    const kind = error instanceof Error ? (codeOf(error.cause) ?? error.name) : "unknown";
-    throw new SignerUnavailableError(`the signer at ${origin} is not responding (${kind})`);
-  }
-}
-
 function toRpc(from: string, unsigned: UnsignedTransaction): Record<string, string> {
-  const quantity = (value: bigint | number): string => `0x${value.toString(16)}`;
   return {
     from,
     to: unsigned.to,
     data: unsigned.data,
-    value: quantity(unsigned.value),
-    gas: quantity(unsigned.gasLimit),
-    nonce: quantity(unsigned.nonce),
-    chainId: quantity(unsigned.chainId),
-    maxFeePerGas: quantity(unsigned.maxFeePerGas),
-    maxPriorityFeePerGas: quantity(unsigned.maxPriorityFeePerGas),
+    value: toQuantity(unsigned.value),
+    gas: toQuantity(unsigned.gasLimit),
+    nonce: toQuantity(unsigned.nonce),
+    chainId: toQuantity(unsigned.chainId),
+    maxFeePerGas: toQuantity(unsigned.maxFeePerGas),
+    maxPriorityFeePerGas: toQuantity(unsigned.maxPriorityFeePerGas),
   };
 }

@@ -1,6 +1,7 @@
 import { endpointName } from "../../src/http/endpointNames.ts";
 import type { CancelTimer, Clock } from "../../src/runtime/clock.ts";
 import type { Logger } from "../../src/runtime/logger.ts";
+import { backoffMs, type Backoff } from "../../src/runtime/retry.ts";
 
 export interface HeadHintsOptions {
   /** `ws://` or `wss://` addresses of L1 nodes. */
@@ -17,8 +18,7 @@ export interface HeadHints {
 
 /** Several nodes announce the same block, and a node may send any number of messages. */
 export const HINT_GAP_MS = 100;
-const RECONNECT_FIRST_MS = 1_000;
-const RECONNECT_MAX_MS = 60_000;
+const RECONNECT: Backoff = { firstMs: 1_000, maxMs: 60_000 };
 /** A connection that is silent for this long is closed. L1 produces a block every twelve seconds. */
 const SILENCE_MS = 120_000;
 const SUBSCRIBE = JSON.stringify({ jsonrpc: "2.0", id: 1, method: "eth_subscribe", params: ["newHeads"] });
@@ -28,7 +28,7 @@ const SUBSCRIBE = JSON.stringify({ jsonrpc: "2.0", id: 1, method: "eth_subscribe
  * endpoints and keeps polling. Dropped connections are reopened with backoff.
  */
 export function watchHeads(options: HeadHintsOptions): HeadHints {
-  const { urls, clock, onHead } = options;
+  const { urls, clock, logger, onHead } = options;
   let hintedAt = Number.NEGATIVE_INFINITY;
   const hint = (): void => {
     const now = clock.monotonicMs();
@@ -36,64 +36,76 @@ export function watchHeads(options: HeadHintsOptions): HeadHints {
     hintedAt = now;
     onHead();
   };
-  const connections = urls.map((url, index) => keepConnected(url, endpointName(url, index, urls), options, hint));
+  const subscriptions = urls.map(
+    (url, index) => new Subscription(url, endpointName(url, index, urls), { clock, logger, onHead: hint }),
+  );
   return {
     close: () => {
-      for (const close of connections) close();
+      for (const subscription of subscriptions) subscription.close();
     },
   };
 }
 
-/** Stays connected to a node until the returned function is called. */
-function keepConnected(
-  url: string,
-  endpoint: string,
-  { clock, logger }: HeadHintsOptions,
-  hint: () => void,
-): () => void {
-  let [failures, isClosed] = [0, false];
-  let socket: WebSocket | undefined;
-  let cancel: CancelTimer = () => undefined;
+/** Stays connected to one node until it is closed. */
+class Subscription {
+  readonly #url: string;
+  /** Its name in logs, which has no secrets. */
+  readonly #endpoint: string;
+  readonly #options: Omit<HeadHintsOptions, "urls">;
+  #socket: WebSocket | undefined;
+  #failures = 0;
+  #isClosed = false;
+  /** Cancels the only timer, which waits for silence while there is a socket, and for the next attempt otherwise. */
+  #cancel: CancelTimer = () => undefined;
 
-  function connect(): void {
-    const opened = new WebSocket(url);
-    socket = opened;
-    const resetIdleTimer = (): void => {
-      cancel();
-      cancel = clock.setTimer(SILENCE_MS, () => {
-        opened.close();
-        lost("silent");
-      });
-    };
-    opened.addEventListener("open", () => {
-      opened.send(SUBSCRIBE);
-      resetIdleTimer();
+  constructor(url: string, endpoint: string, options: Omit<HeadHintsOptions, "urls">) {
+    this.#url = url;
+    this.#endpoint = endpoint;
+    this.#options = options;
+    this.#connect();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#cancel();
+    this.#socket?.close();
+  }
+
+  #connect(): void {
+    const { logger, onHead } = this.#options;
+    const socket = new WebSocket(this.#url);
+    this.#socket = socket;
+    socket.addEventListener("open", () => {
+      socket.send(SUBSCRIBE);
+      this.#watchForSilence(socket);
     });
-    opened.addEventListener("message", ({ data }) => {
-      if (socket !== opened || typeof data !== "string" || !data.includes('"eth_subscription"')) return;
-      if (failures > 0) logger.info("L1 WebSocket reconnected", { endpoint });
-      failures = 0;
-      resetIdleTimer();
-      hint();
+    socket.addEventListener("message", ({ data }) => {
+      if (this.#socket !== socket || typeof data !== "string" || !data.includes('"eth_subscription"')) return;
+      if (this.#failures > 0) logger.info("L1 WebSocket reconnected", { endpoint: this.#endpoint });
+      this.#failures = 0;
+      this.#watchForSilence(socket);
+      onHead();
     });
-    opened.addEventListener("close", () => {
-      if (socket === opened) lost("closed");
+    socket.addEventListener("close", () => {
+      if (this.#socket === socket) this.#lost("closed");
     });
   }
 
-  function lost(reason: string): void {
-    if (isClosed) return;
-    socket = undefined;
-    cancel();
-    if (failures === 0) logger.warn("L1 WebSocket lost, polling continues", { endpoint, reason });
-    cancel = clock.setTimer(Math.min(RECONNECT_MAX_MS, RECONNECT_FIRST_MS * 2 ** Math.min(failures, 10)), connect);
-    failures += 1;
+  #watchForSilence(socket: WebSocket): void {
+    this.#cancel();
+    this.#cancel = this.#options.clock.setTimer(SILENCE_MS, () => {
+      socket.close();
+      this.#lost("silent");
+    });
   }
 
-  connect();
-  return () => {
-    isClosed = true;
-    cancel();
-    socket?.close();
-  };
+  #lost(reason: string): void {
+    if (this.#isClosed) return;
+    const { clock, logger } = this.#options;
+    this.#socket = undefined;
+    this.#cancel();
+    if (this.#failures === 0) logger.warn("L1 WebSocket lost, polling continues", { endpoint: this.#endpoint, reason });
+    this.#failures += 1;
+    this.#cancel = clock.setTimer(backoffMs(RECONNECT, this.#failures), () => this.#connect());
+  }
 }

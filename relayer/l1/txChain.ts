@@ -1,6 +1,6 @@
 import { z } from "zod";
 
-import { quantity } from "../../src/codec/schemas.ts";
+import { hexText, quantity } from "../../src/codec/schemas.ts";
 import { toHash, type Hash } from "../../src/crypto/hash.ts";
 import { agreedValue } from "../../src/l1/rpc/agreement.ts";
 import type { L1Client } from "../../src/l1/rpc/l1Client.ts";
@@ -13,10 +13,7 @@ import type { Market } from "../tx/feePolicy.ts";
 import type { Mined } from "../tx/records.ts";
 import type { ChainStatus, Receipts } from "../tx/sendState.ts";
 
-const hash = z
-  .string()
-  .regex(/^0x[0-9a-fA-F]{64}$/)
-  .transform((text) => toHash(text.toLowerCase()));
+const hash = hexText({ bytes: 32 }).transform((text) => toHash(text.toLowerCase()));
 const receiptSchema = z.object({
   transactionHash: hash,
   blockNumber: quantity,

@@ -3,6 +3,7 @@ import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
 import * as Certificate from "../../src/protocol/Certificate.ts";
 import type { Domain } from "../../src/protocol/Domain.ts";
 import * as Header from "../../src/protocol/Header.ts";
+import { setNewest } from "../../src/runtime/keepNewest.ts";
 import type { Logger } from "../../src/runtime/logger.ts";
 import type { StakeState } from "../l1/stakeState.ts";
 import { finalizationKey } from "./httpNodes.ts";
@@ -27,9 +28,7 @@ export function signedOnly(nodes: Nodes, stake: Pick<StakeState, "committee">, d
       certificate.vote.block === Header.hash(header) &&
       Certificate.findFault(certificate, committee, domain, nobleBls) === undefined;
     if (!isValid) logger.error("a node reported a final block that no quorum signed", { height: header.height });
-    const [oldest] = verdicts.keys();
-    if (verdicts.size >= CACHE_SIZE && oldest !== undefined) verdicts.delete(oldest);
-    verdicts.set(key, isValid);
+    setNewest(verdicts, key, isValid, CACHE_SIZE);
     return isValid;
   }
 

@@ -1,3 +1,4 @@
+import { codeOf } from "../../src/runtime/errors.ts";
 import { SetupError } from "../../src/runtime/exitCode.ts";
 import { openLevelDb } from "../../src/storage/levelDb.ts";
 import type { OutboxStore } from "./outbox.ts";
@@ -35,6 +36,5 @@ export async function openLevelStore(folder: string): Promise<LevelStore> {
 
 /** Whether LevelDB could not open a folder because another process has it open. */
 function isLocked(error: unknown): boolean {
-  const cause = error instanceof Error ? error.cause : undefined;
-  return cause instanceof Error && "code" in cause && cause.code === "LEVEL_LOCKED";
+  return error instanceof Error && codeOf(error.cause) === "LEVEL_LOCKED";
 }

@@ -1,5 +1,7 @@
 import { z } from "zod";
 
+import { toJson } from "../../src/codec/json.ts";
+import { hexText } from "../../src/codec/schemas.ts";
 import { toHash } from "../../src/crypto/hash.ts";
 
 /** The outbox's records. These schemas validate everything that is read from disk or Redis. */
@@ -10,11 +12,8 @@ function keeping<Shape extends z.ZodRawShape>(shape: Shape): z.ZodObject<Shape> 
 }
 
 const amount = z.union([z.bigint(), z.string().regex(/^\d{1,78}$/)]).transform((value) => BigInt(value));
-const hash = z
-  .string()
-  .regex(/^0x[0-9a-f]{64}$/)
-  .transform(toHash);
-const hexData = z.string().regex(/^0x([0-9a-fA-F]{2})*$/);
+const hash = hexText({ bytes: 32, isLowerCase: true }).transform(toHash);
+const hexData = hexText();
 
 const feesSchema = keeping({ maxFeePerGas: amount, maxPriorityFeePerGas: amount });
 
@@ -103,7 +102,7 @@ export function recordKey(record: OutboxRecord): string {
 }
 
 export function encodeRecord(record: OutboxRecord): string {
-  return JSON.stringify(record, (_name, value: unknown) => (typeof value === "bigint" ? value.toString() : value));
+  return toJson(record);
 }
 
 /** Throws `ZodError`. */

@@ -5,6 +5,7 @@ import { L1DataError } from "../../src/l1/rpc/l1Errors.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import type { Clock } from "../../src/runtime/clock.ts";
 import type { Logger } from "../../src/runtime/logger.ts";
+import { Serial } from "../../src/runtime/serial.ts";
 import { Broadcaster } from "./broadcaster.ts";
 import type { Chain, Simulation } from "./chain.ts";
 import { feesFor, guessFeedback, type FeeFeedback, type FeeLimits, type Fees } from "./feePolicy.ts";
@@ -115,7 +116,7 @@ export class TxManager {
   #headHash: Hash | undefined;
   /** Whether the last fee was too high to send. Used to log the warning only once. */
   #isHeld = false;
-  #tail: Promise<unknown> = Promise.resolve();
+  readonly #operations = new Serial();
 
   constructor(ports: TxManagerPorts, limits: TxLimits) {
     this.#ports = ports;
@@ -133,7 +134,7 @@ export class TxManager {
    * dropping it may no longer apply. A retry of the same request does not.
    */
   offer(intent: Intent, askedAtMs = this.#ports.clock.wallMs()): Promise<IntentStatus> {
-    return this.#exclusive(async () => {
+    return this.#operations.run(async () => {
       const { outbox, clock, logger } = this.#ports;
       const known = outbox.intent(intent.id);
       if (known === undefined || (known.state === "dropped" && known.askedAtMs !== askedAtMs)) {
@@ -163,7 +164,7 @@ export class TxManager {
 
   /** TX-8: cancels an intent. A pending transaction is replaced with an empty transfer, unless it is mined first. */
   withdraw(id: Hash, reason: string): Promise<void> {
-    return this.#exclusive(async () => {
+    return this.#operations.run(async () => {
       const record = this.#ports.outbox.intent(id);
       const kind = this.status(id)?.kind;
       if (record !== undefined && (kind === "planned" || kind === "pending")) {
@@ -174,7 +175,7 @@ export class TxManager {
 
   /** Reopens a reverted or dropped intent at an operator's request. */
   retry(id: Hash): Promise<void> {
-    return this.#exclusive(async () => {
+    return this.#operations.run(async () => {
       const { outbox, clock } = this.#ports;
       const record = outbox.intent(id);
       if (record?.state !== "reverted" && record?.state !== "dropped") return;
@@ -184,7 +185,7 @@ export class TxManager {
 
   /** Runs one round: updates the pending transactions, then sends the planned intents. */
   tick(): Promise<void> {
-    return this.#exclusive(async () => {
+    return this.#operations.run(async () => {
       const { outbox, chain, signer, observer } = this.#ports;
       this.#assertHeld();
       const status = await chain.status(signer.address);
@@ -491,12 +492,5 @@ export class TxManager {
 
   #assertHeld(): void {
     if (!this.#ports.lock.held()) throw new FenceLostError("the key's lock is not held");
-  }
-
-  /** Serializes operations. */
-  #exclusive<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#tail.then(work, work);
-    this.#tail = result.catch(() => undefined);
-    return result;
   }
 }
