@@ -22,6 +22,11 @@ export class RefusalError extends Error {
   }
 }
 
+/** A refusal that is likely to pass within seconds. */
+export function notReady(message: string): RefusalError {
+  return new RefusalError("not-ready", message, {}, 1_000);
+}
+
 export type RefusalCode =
   | "malformed-request"
   | "wrong-signature"

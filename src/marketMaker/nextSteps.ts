@@ -14,9 +14,12 @@ export interface Sight {
   readonly canBeLocked: boolean;
 }
 
+/** The escrow calls that end a leg. */
+export type EndCall = "release" | "close" | "giveBack";
+
 export type Step =
   | { readonly kind: "publish" }
-  | { readonly kind: "end"; readonly leg: 0 | 1; readonly call: "release" | "close" | "giveBack" }
+  | { readonly kind: "end"; readonly leg: 0 | 1; readonly call: EndCall }
   /** Nothing is left to do, unless one of the chains loses a block. */
   | { readonly kind: "over" };
 

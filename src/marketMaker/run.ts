@@ -17,9 +17,10 @@ import { readLeases } from "../sdk/service/leaseFile.ts";
 import type { Store } from "../storage/store.ts";
 import type { ChainConfig, MarketMakerConfig } from "./config.ts";
 import { openEscrowChain, type EscrowChain } from "./escrowChain.ts";
-import { RefusalError } from "./limits.ts";
-import { MarketMaker, type Observer } from "./marketMaker.ts";
+import { notReady } from "./limits.ts";
+import { MarketMaker } from "./marketMaker.ts";
 import { createMetrics, type Metrics } from "./metrics.ts";
+import type { Observer } from "./observer.ts";
 import { PriceFeed } from "./prices.ts";
 import { SwapRecords } from "./records.ts";
 import type { Account } from "./sender.ts";
@@ -114,7 +115,7 @@ async function serve(
       // Each failed attempt to store a swap would cost the gas of an empty transfer, which fills its nonce.
       if (loss === undefined && !problems.has(STORE)) return maker.offer(request);
       metrics.refused.inc({ reason: "not-ready" });
-      return Promise.reject(new RefusalError("not-ready", "the market maker cannot store swaps", {}, 1_000));
+      return Promise.reject(notReady("the market maker cannot store swaps"));
     },
   });
   try {

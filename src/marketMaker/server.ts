@@ -9,7 +9,7 @@ import type { Logger } from "../runtime/logger.ts";
 import type { Swap } from "../sdk/swaps/contract.ts";
 import { parseQuoteRequest, swapToJson, type SignedQuoteRequest } from "../sdk/swaps/quote.ts";
 import { PRICE_DECIMALS, type PairConfig } from "./config.ts";
-import { RefusalError, type RefusalCode } from "./limits.ts";
+import { notReady, RefusalError, type RefusalCode } from "./limits.ts";
 
 export interface ServerPorts {
   readonly offer: (request: SignedQuoteRequest) => Promise<Swap>;
@@ -67,7 +67,7 @@ export async function createServer({ offer, pairs, priceOf, logger }: ServerPort
     } catch (error) {
       if (error instanceof RefusalError) return refuse(reply, error);
       logger.warn("a swap could not be offered", { error });
-      return refuse(reply, new RefusalError("not-ready", "a chain or the disk is temporarily unavailable", {}, 1_000));
+      return refuse(reply, notReady("a chain or the disk is temporarily unavailable"));
     }
   });
   return app;

@@ -25,7 +25,7 @@ export function createStatusServer(ports: StatusPorts): FastifyInstance {
   const { metrics, chains, isHelpless } = ports;
   const app = fastify({ forceCloseConnections: true });
   const problems = (): readonly string[] => [...new Set([...ports.problems(), ...(ports.maker()?.problems ?? [])])];
-  const isReady = (): boolean => ports.maker()?.isCurrent === true && problems().length === 0;
+  const isReady = (): boolean => ports.maker()?.epochs.isCurrent === true && problems().length === 0;
   addStatusRoutes(app, {
     registry: metrics.registry,
     isReady,
@@ -38,9 +38,9 @@ export function createStatusServer(ports: StatusPorts): FastifyInstance {
       return {
         status: isReady() ? `serving; ${String(open)} swaps are open` : `not ready: ${reason}`,
         open,
-        height: String(maker?.height ?? 0n),
-        isCurrent: maker?.isCurrent ?? false,
-        chains: [...chains.values()].map((chain) => measure(chain, maker?.isClientReady(chain) ?? false, ports)),
+        height: String(maker?.epochs.height ?? 0n),
+        isCurrent: maker?.epochs.isCurrent ?? false,
+        chains: [...chains.values()].map((chain) => measure(chain, maker?.epochs.isClientReady(chain) ?? false, ports)),
         problems: problems(),
       };
     },

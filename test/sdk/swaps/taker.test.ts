@@ -3,7 +3,7 @@ import { afterEach, describe, expect, it, vi } from "vitest";
 
 import { ZERO_HASH } from "../../../src/crypto/hash.ts";
 import { MARKET_MAKER_FIELDS } from "../../../src/marketMaker/config.ts";
-import { endFrom } from "../../../src/marketMaker/marketMaker.ts";
+import { endFrom } from "../../../src/marketMaker/quotes.ts";
 import { Height } from "../../../src/protocol/scalars.ts";
 import type { Client } from "../../../src/sdk/client.ts";
 import { TimeoutError } from "../../../src/sdk/errors.ts";
