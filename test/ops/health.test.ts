@@ -55,11 +55,13 @@ describe("health and readiness responses match docs/operating/health.md", () => 
     const sidecar = createConductor({
       logger: silentLogger,
       metrics: createSidecarMetrics(),
-      commit: () => Promise.resolve(),
-      mayStart: () => true,
-      isReady: () => situation === "works",
-      isHelpless: () => situation === "helpless",
-      status: () => ({ status: REASON }),
+      sidecar: { commit: () => Promise.resolve() },
+      status: {
+        mayStart: () => true,
+        isReady: () => situation === "works",
+        isHelpless: () => situation === "helpless",
+        report: () => ({ status: REASON }),
+      },
     });
     bases.set("sidecar", await sidecar.listen({ host: "127.0.0.1", port: 0 }));
     closing.push(

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 
 import { toBeHex, Wallet } from "ethers";
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 
 import { ConfigError } from "../../src/config/configTable.ts";
 import { createRpc } from "../../src/http/rpcClient.ts";
@@ -11,7 +11,8 @@ import { createSigningRecord, openSigningRecord } from "../../src/opstack/bond/s
 import { readOrderingConfig } from "../../src/opstack/ordering/config.ts";
 import { runOrdering } from "../../src/opstack/ordering/run.ts";
 import { readSidecarConfig } from "../../src/opstack/sidecar/config.ts";
-import { runSidecar } from "../../src/opstack/sidecar/sidecar.ts";
+import { Resources } from "../../src/opstack/sidecar/resources.ts";
+import { runSidecar } from "../../src/opstack/sidecar/run.ts";
 import { readTagsConfig } from "../../src/opstack/tags/config.ts";
 import { runTags } from "../../src/opstack/tags/run.ts";
 import { NamespaceId } from "../../src/protocol/scalars.ts";
@@ -155,6 +156,13 @@ describe("op-sidecar", () => {
     const rpcPort = await somePort();
     await sidecar({ rpcPort, opNodeUrl: up, engineUrl: up, l1Url: up, dataDir: fileWith("not a folder") });
     await refusal(rpcPort, /^Not ready, because reading from Crema's nodes is failing: [^;]*502[^;]*$/);
+  });
+
+  it("ends with the error of a bug, instead of starting another session", async () => {
+    const bug = new TypeError("undefined is not a function");
+    const readRollup = vi.spyOn(Resources.prototype, "readRollup").mockRejectedValueOnce(bug);
+    onTestFinished(() => readRollup.mockRestore());
+    expect(await (await sidecar()).ended).toBe(bug);
   });
 
   it("warns about keys that others can read, but not about the engine's secret", async () => {

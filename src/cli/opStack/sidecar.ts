@@ -1,5 +1,5 @@
 import { readSidecarConfig } from "../../opstack/sidecar/config.ts";
-import { runSidecar } from "../../opstack/sidecar/sidecar.ts";
+import { runSidecar } from "../../opstack/sidecar/run.ts";
 import { sourcesOf, type Flags } from "../../program/options.ts";
 import { runUntilStopped } from "../../program/service.ts";
 

@@ -1,34 +1,25 @@
 import type { Clock } from "../../runtime/clock.ts";
 import { timeLimit } from "../../runtime/timeLimit.ts";
-import { signEd25519 } from "../../crypto/ed25519.ts";
 import { keccakHash, type Hash } from "../../crypto/hash.ts";
 import { isSigned, type Chain } from "../chain/confirmedChain.ts";
 import * as Entry from "../chain/entry.ts";
-import type { Settings } from "../chain/settings.ts";
 import { unpack, type Payload } from "../payload.ts";
+import type { Checker } from "./checker.ts";
 import type { Confirmed } from "./confirmed.ts";
-import { PATIENCE_MS, type Judge } from "./judge.ts";
+import type { Halt } from "./halt.ts";
+import { PATIENCE_MS } from "./judge.ts";
+import type { SigningJudge } from "./signingJudge.ts";
 
 /** Minimum interval between two blocks from the same checker on the same parent. */
 export const NEXT_BLOCK_MS = 1_000;
 
-/** This sidecar's index in the checker list, and the settings that define the list. */
-export interface Seat {
-  readonly place: number;
-  readonly settings: Settings;
-}
-
 export interface AttesterPorts {
   readonly chain: Chain;
   readonly confirmed: Confirmed;
-  readonly judge: Pick<Judge, "judge">;
+  readonly judge: SigningJudge;
   readonly clock: Clock;
-  /** The seed of this sidecar's key. */
-  readonly key: Uint8Array;
-  /** Undefined if this sidecar is not a checker. */
-  readonly seat: () => Seat | undefined;
-  /** Returns the reason if this sidecar has halted. */
-  readonly halted: () => string | undefined;
+  readonly checker: Checker;
+  readonly halt: Halt;
 }
 
 export type Attestation =
@@ -60,12 +51,12 @@ export class Attester {
 
   /** `request` is the block entry, signed by the requesting checker. That signature is verified before any expensive work. */
   async attest(request: Uint8Array, signal: AbortSignal): Promise<Attestation> {
-    const { chain, confirmed, judge, key, seat, halted, clock } = this.#ports;
+    const { chain, confirmed, judge, checker, halt, clock } = this.#ports;
     const entry = Entry.decode(request);
     if (entry?.kind !== "block") return refused("the request is not a block entry");
-    const why = halted();
+    const why = halt.reason;
     if (why !== undefined) return refused(why, false);
-    const own = seat();
+    const own = checker.seat();
     if (own === undefined) return refused("this sidecar is not a checker", false);
     if (confirmed.settings?.hash !== entry.settings)
       return refused("this sidecar has different settings in force", false);
@@ -90,9 +81,9 @@ export class Attester {
       const verdict = await judge.judge(payload, limit.signal);
       if (verdict.kind === "unknown") return refused(verdict.reason, false);
       if (verdict.kind === "invalid") return refused(`${verdict.rule}: ${verdict.reason}`);
-      const since = halted();
+      const since = halt.reason;
       if (since !== undefined) return refused(since, false);
-      const signature = signEd25519(key, Entry.blockMessage(chain, entry, submitter));
+      const signature = checker.sign(Entry.blockMessage(chain, entry, submitter));
       return { kind: "signed", signature: { checker: own.place, signature } };
     } finally {
       limit.end();

@@ -4,25 +4,16 @@ import * as z from "zod";
 import { CallError, INVALID_PARAMS, INVALID_REQUEST, METHOD_NOT_FOUND, SERVER_ERROR } from "../../http/rpcServer.ts";
 import { addStatusRoutes } from "../../http/statusRoutes.ts";
 import type { Logger } from "../../runtime/logger.ts";
-import { PAYLOAD_JSON_BYTES_MAX, parsePayload, type Payload } from "../payload.ts";
+import { PAYLOAD_JSON_BYTES_MAX, parsePayload } from "../payload.ts";
 import type { Metrics } from "./metrics.ts";
-
-/** op-node gets this error if its block is not confirmed. */
-export class NotConfirmedError extends Error {
-  override readonly name = "NotConfirmedError";
-}
+import { NotConfirmedError, type Sidecar } from "./sidecar.ts";
+import type { Status } from "./status.ts";
 
 export interface ConductorPorts {
-  readonly logger: Logger;
+  readonly sidecar: Pick<Sidecar, "commit">;
+  readonly status: Pick<Status, "mayStart" | "isReady" | "isHelpless" | "report">;
   readonly metrics: Metrics;
-  /** Resolves when the block is confirmed; throws `NotConfirmedError`. */
-  readonly commit: (payload: Payload) => Promise<void>;
-  /** Whether op-node may start its sequencer. */
-  readonly mayStart: () => boolean;
-  readonly isReady: () => boolean;
-  /** Whether the sidecar cannot recover by itself. */
-  readonly isHelpless: () => boolean;
-  readonly status: () => Readonly<Record<string, unknown>>;
+  readonly logger: Logger;
 }
 
 const call = z.object({
@@ -36,21 +27,21 @@ const call = z.object({
  * can connect to this port can offer blocks, so it must have a private address.
  */
 export function createConductor(ports: ConductorPorts): FastifyInstance {
-  const { logger, metrics, commit, mayStart, isReady, isHelpless, status } = ports;
+  const { sidecar, status, metrics, logger } = ports;
   const app = fastify({ bodyLimit: PAYLOAD_JSON_BYTES_MAX, requestTimeout: 30_000, forceCloseConnections: true });
 
   async function perform(method: string, params: readonly unknown[]): Promise<unknown> {
     switch (method) {
       case "conductor_leader":
-        return mayStart();
+        return status.mayStart();
       case "conductor_active":
         return true;
       case "conductor_sequencerHealthy":
-        return isReady();
+        return status.isReady();
       case "conductor_commitUnsafePayload": {
         const payload = parsePayload(params[0]);
         if (payload === undefined) throw new CallError(INVALID_PARAMS, "expected an execution payload envelope");
-        await commit(payload);
+        await sidecar.commit(payload);
         return null;
       }
       default:
@@ -74,6 +65,11 @@ export function createConductor(ports: ConductorPorts): FastifyInstance {
       return { jsonrpc: "2.0", id, error: { code: SERVER_ERROR, message } };
     }
   });
-  addStatusRoutes(app, { registry: metrics.registry, isReady, isHelpless, status });
+  addStatusRoutes(app, {
+    registry: metrics.registry,
+    isReady: () => status.isReady(),
+    isHelpless: () => status.isHelpless(),
+    status: () => status.report(),
+  });
   return app;
 }

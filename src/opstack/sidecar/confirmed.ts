@@ -1,4 +1,5 @@
 import type { Hash } from "../../crypto/hash.ts";
+import { keepNewest } from "../../runtime/keepNewest.ts";
 import { Notifier } from "../../runtime/notifier.ts";
 import { SETTINGS_AGE_MS_MAX, settingsAgeMs, type ConfirmedChain, type InForce } from "../chain/confirmedChain.ts";
 import type { BlockId } from "../chain/entry.ts";
@@ -34,10 +35,7 @@ export class Confirmed {
 
   #remember({ number, hash }: BlockId): void {
     this.#hashes.set(number, hash);
-    for (const oldest of this.#hashes.keys()) {
-      if (this.#hashes.size <= HASHES_MAX) break;
-      this.#hashes.delete(oldest);
-    }
+    keepNewest(this.#hashes, HASHES_MAX);
   }
 
   /** The time of the newest Crema block that was read, in milliseconds. */
@@ -55,6 +53,11 @@ export class Confirmed {
 
   get settings(): InForce | undefined {
     return this.#state.settings;
+  }
+
+  /** The serial number of the settings in force, or 0 if there are none. */
+  get serial(): number {
+    return this.settings?.settings.serial ?? 0;
   }
 
   /** CHAIN-6: age of the newest settings entry. */

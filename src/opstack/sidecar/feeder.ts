@@ -1,12 +1,15 @@
 import type { Hash } from "../../crypto/hash.ts";
 import type { Problems } from "../../program/problems.ts";
-import { sleep, type Clock } from "../../runtime/clock.ts";
+import type { Clock } from "../../runtime/clock.ts";
 import { Notifier } from "../../runtime/notifier.ts";
 import { isAborted, timeLimit } from "../../runtime/timeLimit.ts";
 import type { BlockEntry, BlockId } from "../chain/entry.ts";
 import { unpack, type Payload } from "../payload.ts";
 import type { Confirmed } from "./confirmed.ts";
+import type { Halt } from "./halt.ts";
 import type { Judge } from "./judge.ts";
+import type { Metrics } from "./metrics.ts";
+import type { Offers } from "./offers.ts";
 import { OP_NODE, type OpNode, type SyncStatus } from "./opNode.ts";
 
 /** Limits on the blocks buffered for op-node. */
@@ -28,12 +31,9 @@ export interface FeederPorts {
   readonly clock: Clock;
   readonly problems: Problems;
   readonly signal: AbortSignal;
-  readonly isOwn: (hash: Hash) => boolean;
-  /** CHAIN-3: called when a confirmed block turns out to be invalid. */
-  readonly halt: (reason: string) => void;
-  /** Returns the reason if this sidecar has halted. */
-  readonly halted: () => string | undefined;
-  readonly posted: () => void;
+  readonly offers: Pick<Offers, "isOwn">;
+  readonly halt: Halt;
+  readonly metrics: Metrics;
 }
 
 interface Held {
@@ -124,13 +124,16 @@ export class Feeder {
 
   /** TURN-3: sends the confirmed block to op-node before op-node learns that its own block lost. Gives up when the signal aborts. */
   async deliver(number: bigint, signal: AbortSignal): Promise<void> {
-    const { opNode, clock } = this.#ports;
+    const { opNode, halt, metrics, clock } = this.#ports;
     while (this.#checked < number && !isAborted(signal)) await this.#changed.wait({ signal });
     const payload = this.#payload(number);
-    if (payload === undefined || this.#ports.halted() !== undefined || isAborted(signal)) return;
+    if (payload === undefined || halt.isActive || isAborted(signal)) return;
     const limit = timeLimit(clock, OWN_PATIENCE_MS, signal);
     // If this fails, the regular delivery sends the block again, and reports the cause.
-    await opNode.post(payload, limit.signal).then(this.#ports.posted, () => undefined);
+    await opNode.post(payload, limit.signal).then(
+      () => metrics.posted.inc(),
+      () => undefined,
+    );
     limit.end();
   }
 
@@ -168,7 +171,7 @@ export class Feeder {
         this.#changed.notify();
         continue;
       }
-      halt(fault);
+      halt.begin(fault, confirmed.serial);
       while (start === this.#start && !isAborted(signal)) await this.#changed.wait({ signal });
     }
   }
@@ -204,27 +207,26 @@ export class Feeder {
         problems.failed(OP_NODE, error);
         this.#status = undefined;
       }
-      const limit = timeLimit(clock, POLL_MS, signal);
-      await Promise.race([sleep(clock, POLL_MS, limit.signal), this.#changed.wait({ signal: limit.signal })]);
-      limit.end();
+      await this.#changed.wait({ signal, timeout: { clock, ms: POLL_MS } });
     }
   }
 
   /** CHAIN-3: halts if L1 and Crema disagree on a block. */
   #compare({ safe }: SyncStatus): void {
-    const { confirmed, halt, halted } = this.#ports;
-    if (!confirmed.isCaughtUp || !confirmed.hasBegun || halted() !== undefined) return;
+    const { confirmed, halt } = this.#ports;
+    if (!confirmed.isCaughtUp || !confirmed.hasBegun || halt.isActive) return;
     const expected = confirmed.hashAt(safe.number);
     const isSame = expected === undefined || expected === safe.hash;
     // Only the owner can undo a halt, so op-node must report the same mismatch twice.
     const isRepeated = this.#contradiction === safe.hash;
     this.#contradiction = isSame ? undefined : safe.hash;
     if (isSame || !isRepeated) return;
-    halt(`L1 and Crema disagree on block ${String(safe.number)}: L1 has ${safe.hash} instead of ${expected}`);
+    const reason = `L1 and Crema disagree on block ${String(safe.number)}: L1 has ${safe.hash} instead of ${expected}`;
+    halt.begin(reason, confirmed.serial);
   }
 
   async #postMissing({ unsafe }: SyncStatus): Promise<void> {
-    const { opNode, isOwn, clock, problems, signal, posted, halted } = this.#ports;
+    const { opNode, offers, halt, metrics, clock, problems, signal } = this.#ports;
     for (const number of this.#held.keys()) {
       if (number <= unsafe.number && number <= this.#checked) this.#drop(number);
     }
@@ -233,14 +235,14 @@ export class Feeder {
     this.#changed.notify();
     for (let number = unsafe.number + 1n; number <= unsafe.number + BigInt(POSTED_AT_ONCE); number++) {
       const held = this.#held.get(number);
-      if (held === undefined || number > this.#checked || halted() !== undefined) return;
+      if (held === undefined || number > this.#checked || halt.isActive) return;
       const isFresh = clock.monotonicMs() - held.confirmedMs < OWN_PATIENCE_MS;
-      if (isOwn(held.entry.hash) && isFresh) return;
+      if (offers.isOwn(held.entry.hash) && isFresh) return;
       const payload = unpack(held.entry.body);
       if (payload === undefined) return;
       try {
         await opNode.post(payload, signal);
-        posted();
+        metrics.posted.inc();
         problems.worked(DELIVERING);
       } catch (error) {
         if (!isAborted(signal)) problems.failed(DELIVERING, error);

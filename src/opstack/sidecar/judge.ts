@@ -1,17 +1,21 @@
 import { keccakHash, type Hash } from "../../crypto/hash.ts";
 import { sleep, type Clock } from "../../runtime/clock.ts";
+import { messageOf } from "../../runtime/errors.ts";
+import { setNewest } from "../../runtime/keepNewest.ts";
+import { backoffMs, type Backoff } from "../../runtime/retry.ts";
 import { aborted, isAborted, timeLimit } from "../../runtime/timeLimit.ts";
 import type { BlockCheck, Verdict } from "../checks/blockCheck.ts";
 import type { Payload } from "../payload.ts";
 
 /** How long a checker tries to reach a verdict. */
 export const PATIENCE_MS = 3_000;
-const RETRY_MS = 50;
-const RETRY_MS_MAX = 400;
+const BACKOFF: Backoff = { firstMs: 50, maxMs: 400 };
 /** Maximum number of cached verdicts. Caching helps because op-node and other sidecars repeat their requests. */
 const VERDICTS_MAX = 256;
 /** Verdicts expire, because L1 can reorganize, and an L1 node can be wrong for a while. */
 export const VERDICT_AGE_MS_MAX = 10_000;
+
+const TIMED_OUT: Verdict = { kind: "unknown", reason: "the check timed out" };
 
 interface Known {
   readonly verdict: Promise<Verdict>;
@@ -50,10 +54,9 @@ export class Judge {
     const verdict = isRecent ? known.verdict : this.#remember(key, payload);
     // The check outlives this call, because other callers may be waiting for the same verdict.
     const limit = timeLimit(this.#ports.clock, 2 * PATIENCE_MS, signal);
-    const late = aborted(limit.signal).then((): Verdict => ({ kind: "unknown", reason: "the check timed out" }));
-    const first = await Promise.race([verdict, late]);
+    const first = await Promise.race([verdict, aborted(limit.signal)]);
     limit.end();
-    return first;
+    return first ?? TIMED_OUT;
   }
 
   #remember(key: Hash, payload: Payload): Promise<Verdict> {
@@ -61,22 +64,19 @@ export class Judge {
       if (found.kind === "unknown") this.#verdicts.delete(key);
       return found;
     });
-    this.#verdicts.delete(key);
-    this.#verdicts.set(key, { verdict, askedMs: this.#ports.clock.monotonicMs() });
-    const [oldest] = this.#verdicts.keys();
-    if (this.#verdicts.size > VERDICTS_MAX && oldest !== undefined) this.#verdicts.delete(oldest);
+    setNewest(this.#verdicts, key, { verdict, askedMs: this.#ports.clock.monotonicMs() }, VERDICTS_MAX);
     return verdict;
   }
 
   async #ask(payload: Payload): Promise<Verdict> {
     const { clock, signal, obstacle } = this.#ports;
     const limit = timeLimit(clock, PATIENCE_MS, signal);
-    let verdict: Verdict = { kind: "unknown", reason: "the check timed out" };
-    for (let pauseMs = RETRY_MS; !isAborted(limit.signal); pauseMs = Math.min(2 * pauseMs, RETRY_MS_MAX)) {
+    let verdict = TIMED_OUT;
+    for (let attempts = 1; !isAborted(limit.signal); attempts++) {
       const reason = obstacle(payload.timestamp);
       verdict = reason === undefined ? await this.#check(payload, limit.signal) : { kind: "unknown", reason };
       if (verdict.kind !== "unknown") break;
-      await sleep(clock, pauseMs, limit.signal);
+      await sleep(clock, backoffMs(BACKOFF, attempts), limit.signal);
     }
     limit.end();
     return verdict;
@@ -86,7 +86,7 @@ export class Judge {
     try {
       return await this.#ports.check.check(payload, signal);
     } catch (error) {
-      return { kind: "unknown", reason: error instanceof Error ? error.message : String(error) };
+      return { kind: "unknown", reason: messageOf(error) };
     }
   }
 }

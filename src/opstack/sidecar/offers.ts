@@ -1,18 +1,22 @@
 import type { Hash } from "../../crypto/hash.ts";
-import { signEd25519 } from "../../crypto/ed25519.ts";
 import { sleep, type Clock } from "../../runtime/clock.ts";
 import { messageOf } from "../../runtime/errors.ts";
+import { keepNewest } from "../../runtime/keepNewest.ts";
 import type { Logger } from "../../runtime/logger.ts";
-import { isAborted, timeLimit } from "../../runtime/timeLimit.ts";
+import { retryUntilAborted } from "../../runtime/retry.ts";
+import { aborted, isAborted, timeLimit } from "../../runtime/timeLimit.ts";
 import type { Client } from "../../sdk/client.ts";
 import { ProblemError } from "../../sdk/errors.ts";
 import type { Chain, InForce } from "../chain/confirmedChain.ts";
 import * as Entry from "../chain/entry.ts";
 import { pack, type Payload } from "../payload.ts";
-import type { Seat } from "./attestation.ts";
-import type { Judge } from "./judge.ts";
+import type { Checker } from "./checker.ts";
 import type { Confirmed } from "./confirmed.ts";
+import type { Halt } from "./halt.ts";
+import type { Metrics } from "./metrics.ts";
+import type { Obstacles } from "./obstacles.ts";
 import type { Peers } from "./peers.ts";
+import type { SigningJudge } from "./signingJudge.ts";
 import { distance } from "./turn.ts";
 
 /** Maximum number of blocks tracked as op-node's own. */
@@ -39,24 +43,18 @@ export type OfferResult =
 export interface OffersPorts {
   readonly chain: Chain;
   readonly confirmed: Confirmed;
-  readonly judge: Pick<Judge, "judge">;
+  readonly judge: SigningJudge;
   readonly peers: Peers;
   readonly client: Pick<Client, "submit">;
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly key: Uint8Array;
-  readonly seat: () => Seat | undefined;
-  /** Returns the reason if this sidecar has halted. */
-  readonly halted: () => string | undefined;
+  readonly checker: Checker;
+  readonly halt: Halt;
+  readonly obstacles: Obstacles;
+  readonly metrics: Metrics;
   /** TURN-1: how long a checker waits for each checker before it. */
   readonly standbyDelayMs: number;
   readonly signal: AbortSignal;
-  /** Called when Crema rejects a submission. */
-  readonly notTaken: () => void;
-  /** Called when an attempt ends without a result, and will be repeated. */
-  readonly heldUp: (cause: string) => void;
-  /** Reports the duration of each step, for metrics. */
-  readonly took: (step: "check" | "signatures" | "confirmation", ms: number) => void;
 }
 
 /** Gets the blocks of this sidecar's op-node confirmed, unless another sequencer's block is confirmed first. */
@@ -87,8 +85,7 @@ export class Offers {
     const known = this.#open.get(hash);
     if (known !== undefined) return known;
     this.#offered.add(hash);
-    const [oldest] = this.#offered;
-    if (this.#offered.size > OFFERED_MAX && oldest !== undefined) this.#offered.delete(oldest);
+    keepNewest(this.#offered, OFFERED_MAX);
     const offerResult = this.#pursue(payload).finally(() => this.#open.delete(hash));
     this.#open.set(hash, offerResult);
     return offerResult;
@@ -135,12 +132,11 @@ export class Offers {
     offeredMs: number,
     signal: AbortSignal,
   ): Promise<string | undefined> {
-    const { chain, key, seat, judge, peers, clock, took, confirmed, halted } = this.#ports;
-    const why = halted();
-    if (why !== undefined) return why;
+    const { chain, checker, judge, peers, clock, confirmed, halt } = this.#ports;
+    if (halt.reason !== undefined) return halt.reason;
     if (inForce === undefined) return "the chain has no settings yet";
     if (!confirmed.hasBegun) return "the chain's settings have to name a block to continue from";
-    const own = seat();
+    const own = checker.seat();
     if (own === undefined) return "this sidecar is not a checker";
     if (!confirmed.areSettingsFresh) return this.#pause(signal, "no checker has resubmitted the settings recently");
     const { settings, hash } = inForce;
@@ -148,7 +144,7 @@ export class Offers {
     const verdict = await judge.judge(payload, signal);
     if (verdict.kind === "invalid") return `${verdict.rule}: ${verdict.reason}`;
     if (verdict.kind === "unknown") return this.#pause(signal, `it cannot be checked: ${verdict.reason}`);
-    took("check", clock.monotonicMs() - beganMs);
+    this.#measure("check", beganMs);
 
     const places = distance(own.place, confirmed.state.submitter, settings.checkers.length);
     const dueMs = Math.max(Number(payload.timestamp) * 1_000, offeredMs) + places * this.#ports.standbyDelayMs;
@@ -159,7 +155,7 @@ export class Offers {
     const askedMs = clock.monotonicMs();
     const { number, parent, hash: block } = payload;
     const statement = { number, parent, hash: block, settings: hash, body: pack(payload) };
-    const signature = signEd25519(key, Entry.blockMessage(chain, statement, own.place));
+    const signature = checker.sign(Entry.blockMessage(chain, statement, own.place));
     const entry = { kind: "block" as const, ...statement, signatures: [{ checker: own.place, signature }] };
     const others = await peers.collect(chain, settings, entry, settings.signatures - 1, signal);
     if (isAborted(signal)) return undefined;
@@ -168,7 +164,7 @@ export class Offers {
       const isHopeless = clock.wallMs() - offeredMs > REFUSED_MS;
       return isHopeless && !isAborted(signal) ? "the other checkers did not sign it" : undefined;
     }
-    took("signatures", clock.monotonicMs() - askedMs);
+    this.#measure("signatures", askedMs);
 
     const submittedMs = clock.monotonicMs();
     const refusal = await this.#submit(
@@ -176,12 +172,12 @@ export class Offers {
       signal,
     );
     if (refusal !== undefined) return refusal;
-    took("confirmation", clock.monotonicMs() - submittedMs);
+    this.#measure("confirmation", submittedMs);
     return undefined;
   }
 
   async #pause(signal: AbortSignal, cause: string): Promise<undefined> {
-    if (!isAborted(signal)) this.#ports.heldUp(cause);
+    if (!isAborted(signal)) this.#ports.obstacles.notConfirmed(cause);
     await sleep(this.#ports.clock, RETRY_MS, signal);
     return undefined;
   }
@@ -191,22 +187,31 @@ export class Offers {
    * accepted.
    */
   async #submit(entry: Uint8Array, signal: AbortSignal): Promise<string | undefined> {
-    const { client, chain, logger, confirmed, notTaken } = this.#ports;
-    while (!isAborted(signal)) {
-      try {
-        await client.submit(chain.namespace, entry, { signal, timeoutMs: SUBMISSION_MS });
-        // The entry is final. The signal aborts as soon as this sidecar has read it.
-        await confirmed.until(() => false, signal);
-      } catch (error) {
-        if (isAborted(signal)) return undefined;
-        if (error instanceof ProblemError && error.code === "transaction-too-large") {
-          return `it is too large for Crema: ${error.problem.detail}`;
-        }
-        logger.warn("Crema did not accept the block; retrying", { error });
-        notTaken();
-        await this.#pause(signal, `Crema did not accept it: ${messageOf(error)}`);
-      }
+    const { client, chain, obstacles, metrics, clock, logger } = this.#ports;
+    const onFailure = (error: unknown): void => {
+      logger.warn("Crema did not accept the block; retrying", { error });
+      metrics.notTaken.inc();
+      obstacles.notConfirmed(`Crema did not accept it: ${messageOf(error)}`);
+    };
+    const backoff = { firstMs: RETRY_MS, maxMs: RETRY_MS };
+    try {
+      await retryUntilAborted({ clock, signal, backoff, isTransient: (error) => !isTooLarge(error), onFailure }, () =>
+        client.submit(chain.namespace, entry, { signal, timeoutMs: SUBMISSION_MS }),
+      );
+    } catch (error) {
+      if (!isTooLarge(error)) throw error;
+      return `it is too large for Crema: ${error.problem.detail}`;
     }
-    return undefined;
+    // The entry is final. The signal aborts as soon as this sidecar has read it.
+    return aborted(signal);
   }
+
+  #measure(step: "check" | "signatures" | "confirmation", sinceMs: number): void {
+    const { metrics, clock } = this.#ports;
+    metrics.stepSeconds.observe({ step }, (clock.monotonicMs() - sinceMs) / 1_000);
+  }
+}
+
+function isTooLarge(error: unknown): error is ProblemError {
+  return error instanceof ProblemError && error.code === "transaction-too-large";
 }

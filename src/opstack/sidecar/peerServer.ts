@@ -5,8 +5,8 @@ import rateLimit from "@fastify/rate-limit";
 import fastify, { type FastifyInstance } from "fastify";
 
 import { limitParsing } from "../../http/httpParsing.ts";
-import type { Attestation } from "./attestation.ts";
 import { ATTEST_PATH } from "./peers.ts";
+import type { Sidecar } from "./sidecar.ts";
 
 /** Maximum size of a block entry. Crema's own limit for a transaction is lower. */
 const REQUEST_BYTES_MAX = 8 * 1024 * 1024;
@@ -15,10 +15,6 @@ const REQUESTS_WINDOW_MS = 1_000;
 const ADDRESSES_MAX = 1_000;
 export const CONNECTIONS_MAX = 64;
 const CONFLICT = 409;
-
-export interface PeerServerPorts {
-  readonly attest: (request: Uint8Array, signal: AbortSignal) => Promise<Attestation>;
-}
 
 /**
  * Stops idle connections from locking checkers out. At the limit, the connection that has gone longest without receiving a
@@ -40,7 +36,7 @@ function limitConnections(server: Server): (socket: Socket | null) => void {
 }
 
 /** Serves signature requests from other checkers. An unauthorized request costs at most one signature check. */
-export async function createPeerServer({ attest }: PeerServerPorts): Promise<FastifyInstance> {
+export async function createPeerServer(sidecar: Pick<Sidecar, "attest">): Promise<FastifyInstance> {
   const app = fastify({ bodyLimit: REQUEST_BYTES_MAX, requestTimeout: 10_000, forceCloseConnections: true });
   const keep = limitConnections(app.server);
   limitParsing(app.server);
@@ -54,7 +50,7 @@ export async function createPeerServer({ attest }: PeerServerPorts): Promise<Fas
     reply.raw.once("close", () => {
       control.abort();
     });
-    const answer = await attest(new Uint8Array(body), control.signal);
+    const answer = await sidecar.attest(new Uint8Array(body), control.signal);
     if (answer.kind === "signed") {
       keep(reply.raw.socket);
       return reply.type("application/octet-stream").send(Buffer.from(answer.signature.signature));

@@ -1,143 +1,67 @@
-import { join } from "node:path";
-import * as z from "zod";
-
-import { createNativeBls } from "../../crypto/blsNative.ts";
-import { listen } from "../../http/listen.ts";
-import { createRpc } from "../../http/rpcClient.ts";
-import { Problems } from "../../program/problems.ts";
-import { readEngineSecret, readKey } from "../../program/secrets.ts";
-import { NamespaceId } from "../../protocol/scalars.ts";
-import { sleep, systemClock } from "../../runtime/clock.ts";
-import type { Logger } from "../../runtime/logger.ts";
+import { isBug } from "../../runtime/bugs.ts";
 import { systemRandom } from "../../runtime/random.ts";
-import { isAborted } from "../../runtime/timeLimit.ts";
-import { withoutRepeats } from "../../runtime/withoutRepeats.ts";
-import { clientFromNetworkFile, readNetworkFile } from "../../sdk/networkFile.ts";
+import { retryUntilAborted, type Backoff } from "../../runtime/retry.ts";
 import { READING_CREMA } from "../../sdk/service/cremaProblems.ts";
-import { readLeases } from "../../sdk/service/leaseFile.ts";
-import { submitterOf } from "../../sdk/transactions/lease.ts";
-import { Checkpoints } from "../chain/checkpoint.ts";
-import type { Chain } from "../chain/confirmedChain.ts";
-import { createBlockCheck } from "../checks/createBlockCheck.ts";
-import { parseRollupConfig } from "../checks/rollupConfig.ts";
-import { createOrderCheck } from "../ordering/createOrderCheck.ts";
-import { NamespaceReader } from "../ordering/namespaceReader.ts";
 import type { Payload } from "../payload.ts";
-import { createConductor, NotConfirmedError } from "./conductor.ts";
-import type { SidecarConfig } from "./config.ts";
-import { createMetrics } from "./metrics.ts";
-import { createOpNode, OP_NODE } from "./opNode.ts";
+import type { Attestation } from "./attestation.ts";
+import { Halt } from "./halt.ts";
+import { OP_NODE } from "./opNode.ts";
 import { Peers } from "./peers.ts";
-import { createPeerServer } from "./peerServer.ts";
+import type { Resources } from "./resources.ts";
 import { Session, type SessionPorts } from "./session.ts";
-import { describe } from "./status.ts";
 
-const RETRY_MS = 1_000;
+const SESSION_BACKOFF: Backoff = { firstMs: 1_000, maxMs: 1_000 };
 /** How long another checker's refusal stays in the status. */
 const REFUSAL_AGE_MS = 5_000;
 const STARTING = "starting the sidecar";
+const NOT_READY: Attestation = { kind: "refused", reason: "this sidecar is not ready yet", isFinal: false };
 
-const chainConfig = z.looseObject({ l2_chain_id: z.int().positive(), block_time: z.int().positive() });
-
-async function openCheckpoints(dataDir: string | null, chain: Chain, logger: Logger): Promise<Checkpoints | undefined> {
-  if (dataDir === null) return undefined;
-  const { checkpoints, ignored } = await Checkpoints.open(join(dataDir, "checkpoints"), chain);
-  if (ignored !== undefined) logger.info("no checkpoint to continue from", { reason: ignored });
-  return checkpoints;
+/** op-node gets this error if its block is not confirmed. */
+export class NotConfirmedError extends Error {
+  override readonly name = "NotConfirmedError";
 }
 
-/** Runs a sidecar until the signal aborts. */
-export async function runSidecar(config: SidecarConfig, log: Logger, signal: AbortSignal): Promise<void> {
-  const clock = systemClock;
-  const logger = withoutRepeats(log, clock);
-  const seed = config.keyFile === null ? undefined : readKey(config.keyFile, "keyFile", logger);
-  const jwtSecret = readEngineSecret(config.engineJwtFile);
-  const leasesFor = readLeases(config, logger);
-  const network = readNetworkFile(config.network);
-  const metrics = createMetrics();
-  const nodeRpc = createRpc({ url: config.opNodeUrl });
-  const opNode = createOpNode(nodeRpc);
-  const engine = createRpc({ url: config.engineUrl, jwtSecret });
-  const l1 = createRpc({ url: config.l1Url });
-  const bls = await createNativeBls();
-  const outside = new Problems(log, clock);
+/** Runs one session at a time, and passes it the requests of op-node and of the other checkers. */
+export class Sidecar {
+  readonly halt: Halt;
+  readonly #resources: Resources;
+  readonly #signal: AbortSignal;
+  readonly #peers: Peers;
+  #session: Session | undefined;
+  /** The last block that an earlier session has checked. */
+  #checked = 0n;
+  #refusal: { readonly text: string; readonly atMs: number } | undefined;
 
-  let session: Session | undefined;
-  /** Why the sidecar has stopped, and the serial number of the settings at that time. */
-  let stop: { readonly reason: string; readonly serial: number } | undefined;
-  let checked = 0n;
-  let refusal: { readonly text: string; readonly atMs: number } | undefined;
+  /** `signal` stops the sidecar. */
+  constructor(resources: Resources, signal: AbortSignal) {
+    const { config, metrics, clock, logger } = resources;
+    const peers = config.peers ?? [];
+    this.halt = new Halt(metrics, logger);
+    this.#resources = resources;
+    this.#signal = signal;
+    this.#peers = new Peers({ peers, clock, fetch, refused: (...refusal) => this.#refused(...refusal) });
+    // An alert counts refusals, and Prometheus ignores the first increase of a new series.
+    for (const { name } of peers) metrics.refusals.inc({ checker: name }, 0);
+  }
 
-  const halted = (): string | undefined => stop?.reason;
-  const halt = (reason: string, serial: number): void => {
-    if (stop !== undefined) return;
-    stop = { reason, serial };
-    metrics.halted.set(1);
-    logger.error(
-      "halted: no blocks are signed or forwarded until the owner publishes settings with a block to continue from",
-      {
-        reason,
-      },
-    );
-  };
-  // An alert counts refusals, and Prometheus ignores the first increase of a new series.
-  for (const { name } of config.peers ?? []) metrics.refusals.inc({ checker: name }, 0);
-  const peers = new Peers({
-    peers: config.peers ?? [],
-    clock,
-    fetch,
-    refused: (checker, reason, isBroken) => {
-      metrics.refusals.inc({ checker });
-      refusal = { text: `${checker}: ${reason}`, atMs: clock.monotonicMs() };
-      session?.notSigned(checker, reason);
-      if (isBroken) logger.warn(`the checker ${checker} cannot be asked for signatures`, { reason });
-      else logger.debug("a checker did not sign", { checker, reason });
-    },
-  });
-  const problems = (): readonly string[] => [...new Set([...outside.all, ...(session?.problems ?? [])])];
-  const status = () => {
-    const confirmed = session?.confirmed;
-    const node = session?.feeder.status;
-    const isRecent = refusal !== undefined && clock.monotonicMs() - refusal.atMs < REFUSAL_AGE_MS;
-    const hasUnconfirmedHead = session?.feeder.hasUnconfirmedHead ?? false;
-    if (node !== undefined) {
-      metrics.unsafeHead.set(Number(node.unsafe.number));
-      metrics.safeHead.set(Number(node.safe.number));
-      metrics.safeTimestamp.set(Number(node.safe.timestamp));
-    }
-    metrics.strayHead.set(hasUnconfirmedHead ? 1 : 0);
-    metrics.forkDiffers.set(session?.forkDifference === undefined ? 0 : 1);
-    return {
-      status: describe({
-        confirmed,
-        problems: problems(),
-        hasUnconfirmedHead,
-        opNode: node,
-        halted: halted(),
-        isChecker: session?.seat() !== undefined,
-        isSequencer: config.sequencer,
-        isOffering: (session?.offers.inFlight ?? 0) > 0,
-        refusal: isRecent ? refusal?.text : undefined,
-      }),
-      head: confirmed && { number: String(confirmed.head.number), hash: confirmed.head.hash },
-      isReady: isReady(),
-      problems: problems(),
-    };
-  };
-  const mayStart = (): boolean =>
-    stop === undefined && session?.confirmed.isCaughtUp === true && session.confirmed.settings !== undefined;
-  const isReady = (): boolean => {
-    if (session === undefined || !mayStart() || !session.confirmed.hasBegun) return false;
-    const lacksSeat = config.sequencer && session.seat() === undefined;
-    return !lacksSeat && !session.feeder.hasUnconfirmedHead && problems().length === 0;
-  };
+  /** Undefined while the sidecar is starting, and between two sessions. */
+  get session(): Session | undefined {
+    return this.#session;
+  }
 
-  async function commit(payload: Payload): Promise<void> {
-    const present = session;
+  /** Why another checker did not sign, if that was recent. */
+  get refusal(): string | undefined {
+    const ageMs = this.#resources.clock.monotonicMs() - (this.#refusal?.atMs ?? -Infinity);
+    return ageMs < REFUSAL_AGE_MS ? this.#refusal?.text : undefined;
+  }
+
+  /** Resolves when op-node's block is confirmed. Throws `NotConfirmedError` if it never will be. */
+  async commit(payload: Payload): Promise<void> {
+    const { metrics, clock, logger } = this.#resources;
     const beganMs = clock.monotonicMs();
-    if (stop !== undefined) throw new NotConfirmedError(stop.reason);
-    if (present === undefined) throw new NotConfirmedError("the sidecar is not ready yet");
-    const offerResult = await present.commit(payload);
+    if (this.halt.reason !== undefined) throw new NotConfirmedError(this.halt.reason);
+    if (this.#session === undefined) throw new NotConfirmedError("the sidecar is not ready yet");
+    const offerResult = await this.#session.commit(payload);
     const result = offerResult.kind === "confirmed" ? "won" : offerResult.kind;
     metrics.confirmSeconds.observe({ result }, (clock.monotonicMs() - beganMs) / 1_000);
     logger.debug("responded to op-node", { block: payload.number, ...offerResult, ms: clock.monotonicMs() - beganMs });
@@ -150,112 +74,73 @@ export async function runSidecar(config: SidecarConfig, log: Logger, signal: Abo
     }
   }
 
-  const isHelpless = (): boolean => stop !== undefined;
-  const conductor = createConductor({ logger, metrics, commit, isReady, isHelpless, status, mayStart });
-  const peerServer = await createPeerServer({
-    attest: (request, left) =>
-      session?.attester.attest(request, AbortSignal.any([left, signal])) ??
-      Promise.resolve({ kind: "refused", reason: "this sidecar is not ready yet", isFinal: false }),
-  });
-
-  async function runSession(): Promise<void> {
-    let reader: NamespaceReader | undefined;
-    let part = OP_NODE;
-    try {
-      const rollup = await nodeRpc.call("optimism_rollupConfig", [], { signal });
-      const { l2_chain_id: chainId, block_time: blockTime } = chainConfig.parse(rollup);
-      const at = await opNode.status(signal);
-      outside.worked(OP_NODE);
-      part = STARTING;
-      const namespace = NamespaceId(BigInt(chainId));
-      const client = await clientFromNetworkFile(config.network, {
-        bls,
-        leases: leasesFor(namespace),
-        onPoll: (failure) => {
-          outside.note(READING_CREMA, failure);
-        },
-      });
-      const check = createBlockCheck({
-        engine,
-        l1,
-        rollup,
-        confirmations: config.l1Confirmations,
-        clock,
-        overlook:
-          config.l1Check === "warn"
-            ? ({ number }, { rule, reason }) => {
-                logger.warn("L1 would contradict this block; ignoring that because l1Check is set to warn", {
-                  block: number,
-                  rule,
-                  reason,
-                });
-              }
-            : undefined,
-      });
-      reader = new NamespaceReader({ client, namespace, rpc: engine, clock, logger });
-      const chain = { genesis: network.genesisHash, namespace, owner: config.owner };
-      const ports: SessionPorts = {
-        chain,
-        checkpoints: await openCheckpoints(config.dataDir, chain, logger),
-        client,
-        opNode,
-        peers,
-        metrics,
-        clock,
-        logger,
-        check,
-        halt,
-        orderCheck: createOrderCheck({ engine, reader, rollup }),
-        random: systemRandom,
-        key: seed && { seed, publicKey: submitterOf(seed) },
-        isSequencer: config.sequencer,
-        standbyDelayMs: config.standbyDelayMs,
-        blockTimeMs: blockTime * 1_000,
-        forks: parseRollupConfig(rollup).forks,
-        restartCommand: config.restartCommand ?? undefined,
-        halted,
-        continued: (serial) => {
-          if (stop === undefined || serial <= stop.serial) return;
-          stop = undefined;
-          metrics.halted.set(0);
-          logger.info("the owner has named the block to continue from", { serial });
-        },
-      };
-      outside.worked(STARTING);
-      part = READING_CREMA;
-      session = await Session.begin(ports, at, checked, signal);
-      outside.worked(READING_CREMA);
-      part = STARTING;
-      await session.run();
-      checked = session.feeder.checked;
-    } catch (error) {
-      if (!isAborted(signal)) outside.failed(part, error);
-      await sleep(clock, RETRY_MS, signal);
-    }
-    reader?.close();
-    session = undefined;
+  /** Answers another checker's request for a signature. `signal` aborts when that checker stops waiting. */
+  async attest(request: Uint8Array, signal: AbortSignal): Promise<Attestation> {
+    if (this.#session === undefined) return NOT_READY;
+    return this.#session.attester.attest(request, AbortSignal.any([signal, this.#signal]));
   }
 
-  try {
-    const { rpcHost, rpcPort, peerHost, peerPort } = config;
-    const forOpNode = await listen(conductor, {
-      what: "the server for op-node",
-      host: rpcHost,
-      port: rpcPort,
-      settings: "rpcHost, rpcPort",
-    });
-    const forCheckers = await listen(peerServer, {
-      what: "the server for other checkers",
-      host: peerHost,
-      port: peerPort,
-      settings: "peerHost, peerPort",
-    });
-    logger.info("serving", { opNode: forOpNode, checkers: forCheckers });
-    // Both are asked only when there is a block to check.
-    void outside.watch("the execution client (engineUrl)", () => engine.call("eth_chainId", [], { signal }), signal);
-    void outside.watch("L1 (l1Url)", () => l1.call("eth_blockNumber", [], { signal }), signal);
-    while (!isAborted(signal)) await runSession();
-  } finally {
-    await Promise.all([conductor.close(), peerServer.close()]);
+  /** Runs until the sidecar is stopped. It waits for services that are down, and rejects only because of a bug. */
+  async run(): Promise<void> {
+    const { clock } = this.#resources;
+    const signal = this.#signal;
+    const options = { clock, signal, backoff: SESSION_BACKOFF, isTransient: (error: unknown) => !isBug(error) };
+    while (!signal.aborted) await retryUntilAborted(options, () => this.#runSession());
+  }
+
+  async #runSession(): Promise<void> {
+    const resources = this.#resources;
+    const { config, key, opNode, metrics, clock, logger } = resources;
+    const signal = this.#signal;
+    const { rollup, at } = await this.#track(OP_NODE, async () => ({
+      rollup: await resources.readRollup(signal),
+      at: await opNode.status(signal),
+    }));
+    const { orderReader, ...chainPorts } = await this.#track(STARTING, () => resources.openChain(rollup));
+    const ports: SessionPorts = {
+      ...chainPorts,
+      key,
+      opNode,
+      metrics,
+      clock,
+      logger,
+      halt: this.halt,
+      peers: this.#peers,
+      random: systemRandom,
+      isSequencer: config.sequencer,
+      standbyDelayMs: config.standbyDelayMs,
+      restartCommand: config.restartCommand ?? undefined,
+    };
+    try {
+      const session = await this.#track(READING_CREMA, () => Session.begin(ports, at, this.#checked, signal));
+      this.#session = session;
+      await this.#track(STARTING, () => session.run());
+      this.#checked = session.feeder.checked;
+    } finally {
+      orderReader.close();
+      this.#session = undefined;
+    }
+  }
+
+  /** Tells the status and the log whether `part` works. A failure during shutdown says nothing about that. */
+  async #track<T>(part: string, work: () => Promise<T>): Promise<T> {
+    const { problems } = this.#resources;
+    try {
+      const result = await work();
+      problems.worked(part);
+      return result;
+    } catch (error) {
+      if (!this.#signal.aborted) problems.failed(part, error);
+      throw error;
+    }
+  }
+
+  #refused(checker: string, reason: string, isBroken: boolean): void {
+    const { metrics, clock, logger } = this.#resources;
+    metrics.refusals.inc({ checker });
+    this.#refusal = { text: `${checker}: ${reason}`, atMs: clock.monotonicMs() };
+    this.#session?.obstacles.notSigned(checker, reason);
+    if (isBroken) logger.warn(`the checker ${checker} cannot be asked for signatures`, { reason });
+    else logger.debug("a checker did not sign", { checker, reason });
   }
 }

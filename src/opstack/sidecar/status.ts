@@ -1,48 +1,98 @@
 import { describeProblems } from "../../program/problems.ts";
-import type { Confirmed } from "./confirmed.ts";
-import type { SyncStatus } from "./opNode.ts";
+import type { Resources } from "./resources.ts";
+import type { Sidecar } from "./sidecar.ts";
 
-export interface StatusPorts {
-  readonly confirmed: Confirmed | undefined;
-  readonly opNode: SyncStatus | undefined;
-  readonly isChecker: boolean;
-  readonly isSequencer: boolean;
-  readonly isOffering: boolean;
-  readonly hasUnconfirmedHead: boolean;
-  readonly halted: string | undefined;
-  /** The last reason why another checker did not sign. */
-  readonly refusal: string | undefined;
-  /** What is failing, with the causes. */
-  readonly problems: readonly string[];
-}
+/** What a sidecar tells its operator and its op-node about itself. */
+export class Status {
+  readonly #sidecar: Sidecar;
+  readonly #resources: Resources;
 
-/** One sentence about what the sidecar is doing. */
-export function describe(ports: StatusPorts): string {
-  const { confirmed, opNode, isChecker, isSequencer, isOffering, hasUnconfirmedHead, halted, refusal, problems } =
-    ports;
-  if (halted !== undefined) return `Halted because ${halted}. See "crema op-sidecar restart".`;
-  if (problems.length > 0) return describeProblems(problems);
-  if (confirmed === undefined || opNode === undefined)
-    return "Starting: asking op-node and Crema where the chain stands.";
-  const head = String(confirmed.head.number);
-  if (!confirmed.isCaughtUp) return `Reading the chain's namespace, currently at block ${head}.`;
-  if (confirmed.settings === undefined) {
-    return "Waiting for the chain's settings: the owner has not published them, or 'owner' is set to the wrong key.";
+  constructor(sidecar: Sidecar, resources: Resources) {
+    this.#sidecar = sidecar;
+    this.#resources = resources;
   }
-  if (!confirmed.hasBegun) {
-    return `Waiting for settings that name a block to continue from: block ${head} was never confirmed.`;
+
+  /** Whether op-node may start its sequencer. */
+  mayStart(): boolean {
+    const { halt, session } = this.#sidecar;
+    return !halt.isActive && session?.confirmed.isCaughtUp === true && session.confirmed.settings !== undefined;
   }
-  if (hasUnconfirmedHead) {
-    return `op-node's newest block ${String(opNode.unsafe.number)} is not confirmed: rewind its execution client to ${head}.`;
+
+  isReady(): boolean {
+    const { session } = this.#sidecar;
+    if (session === undefined || !this.mayStart() || !session.confirmed.hasBegun) return false;
+    return !this.#lacksSeat() && !session.feeder.hasUnconfirmedHead && this.#problems().length === 0;
   }
-  if (isOffering && refusal !== undefined) return `Waiting for another checker's signature: ${refusal}.`;
-  if (isOffering) return `Confirming block ${String(confirmed.head.number + 1n)}.`;
-  if (opNode.unsafe.number < confirmed.head.number) {
-    return `op-node is catching up: it has block ${String(opNode.unsafe.number)} of ${head}.`;
+
+  /** Whether the sidecar cannot recover by itself. */
+  isHelpless(): boolean {
+    return this.#sidecar.halt.isActive;
   }
-  if (isSequencer && !isChecker)
-    return "op-node may build blocks, but this sidecar's key is not in the chain's settings.";
-  return isSequencer
-    ? `Waiting for op-node to build the block after ${head}.`
-    : `Following the chain at block ${head}.`;
+
+  /** Returns the status document, and updates the gauges. */
+  report(): Readonly<Record<string, unknown>> {
+    const head = this.#sidecar.session?.confirmed.head;
+    this.#measure();
+    return {
+      status: this.#describe(),
+      head: head && { number: String(head.number), hash: head.hash },
+      isReady: this.isReady(),
+      problems: this.#problems(),
+    };
+  }
+
+  #problems(): readonly string[] {
+    return [...new Set([...this.#resources.problems.all, ...(this.#sidecar.session?.problems ?? [])])];
+  }
+
+  #lacksSeat(): boolean {
+    return this.#resources.config.sequencer && this.#sidecar.session?.checker.seat() === undefined;
+  }
+
+  #measure(): void {
+    const { metrics } = this.#resources;
+    const { session } = this.#sidecar;
+    const node = session?.feeder.status;
+    if (node !== undefined) {
+      metrics.unsafeHead.set(Number(node.unsafe.number));
+      metrics.safeHead.set(Number(node.safe.number));
+      metrics.safeTimestamp.set(Number(node.safe.timestamp));
+    }
+    metrics.strayHead.set(session?.feeder.hasUnconfirmedHead === true ? 1 : 0);
+    metrics.forkDiffers.set(session?.forkDifference === undefined ? 0 : 1);
+  }
+
+  /** One sentence about what the sidecar is doing. */
+  #describe(): string {
+    const { halt, session, refusal } = this.#sidecar;
+    const problems = this.#problems();
+    if (halt.reason !== undefined) return `Halted because ${halt.reason}. See "crema op-sidecar restart".`;
+    if (problems.length > 0) return describeProblems(problems);
+    const opNode = session?.feeder.status;
+    if (session === undefined || opNode === undefined) {
+      return "Starting: asking op-node and Crema where the chain stands.";
+    }
+    const { confirmed, feeder, offers } = session;
+    const head = String(confirmed.head.number);
+    if (!confirmed.isCaughtUp) return `Reading the chain's namespace, currently at block ${head}.`;
+    if (confirmed.settings === undefined) {
+      return "Waiting for the chain's settings: the owner has not published them, or 'owner' is set to the wrong key.";
+    }
+    if (!confirmed.hasBegun) {
+      return `Waiting for settings that name a block to continue from: block ${head} was never confirmed.`;
+    }
+    if (feeder.hasUnconfirmedHead) {
+      return `op-node's newest block ${String(opNode.unsafe.number)} is not confirmed: rewind its execution client to ${head}.`;
+    }
+    const isOffering = offers.inFlight > 0;
+    if (isOffering && refusal !== undefined) return `Waiting for another checker's signature: ${refusal}.`;
+    if (isOffering) return `Confirming block ${String(confirmed.head.number + 1n)}.`;
+    if (opNode.unsafe.number < confirmed.head.number) {
+      return `op-node is catching up: it has block ${String(opNode.unsafe.number)} of ${head}.`;
+    }
+    if (this.#lacksSeat()) return "op-node may build blocks, but this sidecar's key is not in the chain's settings.";
+    return this.#resources.config.sequencer
+      ? `Waiting for op-node to build the block after ${head}.`
+      : `Following the chain at block ${head}.`;
+  }
 }

@@ -6,6 +6,10 @@ import { sleep, type Clock } from "../../runtime/clock.ts";
 import type { Logger } from "../../runtime/logger.ts";
 import { isAborted } from "../../runtime/timeLimit.ts";
 import type { Confirmed } from "./confirmed.ts";
+import type { Feeder } from "./feeder.ts";
+import type { Halt } from "./halt.ts";
+import type { Metrics } from "./metrics.ts";
+import type { Offers } from "./offers.ts";
 import type { OpNode, SyncStatus } from "./opNode.ts";
 
 const POLL_MS = 500;
@@ -24,13 +28,12 @@ export interface WatchdogPorts {
   readonly problems: Problems;
   readonly signal: AbortSignal;
   readonly blockTimeMs: number;
-  readonly status: () => SyncStatus | undefined;
-  /** Whether op-node is waiting for a commit response. */
-  readonly isOffering: () => boolean;
-  readonly halted: () => string | undefined;
+  readonly feeder: Feeder;
+  readonly offers: Offers;
+  readonly halt: Halt;
+  readonly metrics: Metrics;
   /** Shell command that restarts op-node, if the operator has set one. */
   readonly restartCommand: string | undefined;
-  readonly restarted: () => void;
 }
 
 /** Keeps op-node's sequencer running, and only on top of the confirmed head. */
@@ -72,11 +75,11 @@ export class Watchdog {
   }
 
   async #poll(): Promise<void> {
-    const { opNode, confirmed, signal, status, isOffering, halted, logger, clock } = this.#ports;
-    const at = status();
+    const { opNode, confirmed, signal, feeder, offers, halt, metrics, logger, clock } = this.#ports;
+    const at = feeder.status;
     if (at === undefined || !confirmed.isCaughtUp) return;
     const isActive = await opNode.isSequencing(signal);
-    if (halted() !== undefined) {
+    if (halt.isActive) {
       if (isActive) await this.#stop();
       return;
     }
@@ -91,15 +94,16 @@ export class Watchdog {
     if (this.#head !== at.unsafe.hash) this.#refusedMs = undefined;
     this.#head = at.unsafe.hash;
     const isRefused = clock.monotonicMs() - (this.#refusedMs ?? Infinity) > SILENCE_MS;
-    if (isOffering()) this.heard();
-    const isSilent = !isOffering() && isAtHead && this.#isDue(at);
+    const isOffering = offers.inFlight > 0;
+    if (isOffering) this.heard();
+    const isSilent = !isOffering && isAtHead && this.#isDue(at);
     if (!isSilent && !isRefused) return;
     const why = isRefused ? "its block was rejected" : "a block is overdue";
     logger.warn("op-node has to build another block; restarting its sequencer", { head: at.unsafe.number, why });
     this.heard();
     this.#refusedMs = undefined;
     await this.#stop();
-    this.#ports.restarted();
+    metrics.restarts.inc();
   }
 
   /** Whether op-node's next block is long overdue. */

@@ -2,8 +2,9 @@ import { readFileSync } from "node:fs";
 
 import { expect, test } from "vitest";
 
-import { createConductor, NotConfirmedError, type ConductorPorts } from "../../../src/opstack/sidecar/conductor.ts";
+import { createConductor, type ConductorPorts } from "../../../src/opstack/sidecar/conductor.ts";
 import { createMetrics } from "../../../src/opstack/sidecar/metrics.ts";
+import { NotConfirmedError } from "../../../src/opstack/sidecar/sidecar.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
 
 interface Recorded {
@@ -16,16 +17,20 @@ const recorded = readFileSync(new URL("../recorded/conductor-calls.jsonl", impor
   .split("\n")
   .map((line) => JSON.parse(line) as Recorded);
 
-function conductor(ports: Partial<ConductorPorts>) {
+type Changes = Partial<ConductorPorts["sidecar"] & ConductorPorts["status"]>;
+
+function conductor({ commit = () => Promise.resolve(), ...status }: Changes) {
   return createConductor({
-    logger: silentLogger,
+    sidecar: { commit },
+    status: {
+      mayStart: () => true,
+      isReady: () => true,
+      isHelpless: () => false,
+      report: () => ({ status: "fine" }),
+      ...status,
+    },
     metrics: createMetrics(),
-    commit: () => Promise.resolve(),
-    mayStart: () => true,
-    isReady: () => true,
-    isHelpless: () => false,
-    status: () => ({ status: "fine" }),
-    ...ports,
+    logger: silentLogger,
   });
 }
 

@@ -8,6 +8,7 @@ import { pack, type Payload } from "../../../src/opstack/payload.ts";
 import { Confirmed } from "../../../src/opstack/sidecar/confirmed.ts";
 import { Feeder, HELD_BYTES_MAX } from "../../../src/opstack/sidecar/feeder.ts";
 import { Judge } from "../../../src/opstack/sidecar/judge.ts";
+import { createMetrics } from "../../../src/opstack/sidecar/metrics.ts";
 import { Problems } from "../../../src/program/problems.ts";
 import { expectPresent } from "../../../src/runtime/assert.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
@@ -23,7 +24,7 @@ function largeEntryOf(payload: Payload): BlockEntry {
 
 test("blocks that did not fit in the buffer are read again when op-node needs them", async () => {
   const world = new World();
-  const { opNode, clock } = world.add("reader", { isSequencer: false });
+  const { opNode, halt, clock } = world.add("reader", { isSequencer: false });
   const contents = { transactions: [], timestamp: world.genesis.timestamp };
   const first = payloadOf(1n, world.genesis.hash, contents);
   const second = payloadOf(2n, first.hash, contents);
@@ -35,7 +36,6 @@ test("blocks that did not fit in the buffer are read again when op-node needs th
   const { signal } = control;
   const check = { check: () => Promise.resolve({ kind: "valid" as const }) };
   const judge = new Judge({ check, clock, signal, obstacle: () => undefined });
-  const nothing = (): undefined => undefined;
   const feeder = new Feeder(
     {
       confirmed,
@@ -44,10 +44,9 @@ test("blocks that did not fit in the buffer are read again when op-node needs th
       clock,
       signal,
       problems: new Problems(silentLogger, clock),
-      isOwn: () => false,
-      halt: nothing,
-      halted: nothing,
-      posted: nothing,
+      offers: { isOwn: () => false },
+      halt,
+      metrics: createMetrics(),
     },
     await opNode.status(),
     0n,

@@ -84,7 +84,7 @@ test("CHAIN-3: blocks that op-node drops in an L1 reorg are checked again", asyn
   world.wrong.add(expectPresent(reader.opNode.blockAt(6n), "block 6").hash);
   reader.opNode.rewind(5n);
   await world.run(5);
-  expect(reader.stop?.reason).toMatch(/block 6 is invalid/);
+  expect(reader.halt.reason).toMatch(/block 6 is invalid/);
   expect(reader.opNode.head.number).toBe(5n);
 });
 
@@ -125,7 +125,7 @@ test("CHAIN-3: a sidecar halts when L1 and the namespace disagree on a block", a
   await world.run(10);
   reader.opNode.derive(childOf(expectPresent(reader.opNode.blockAt(4n), "block 4"), "what L1 has"));
   await world.run(5);
-  expect(reader.stop?.reason).toMatch(/L1 and Crema disagree on block 5/);
+  expect(reader.halt.reason).toMatch(/L1 and Crema disagree on block 5/);
   expect(Math.min(...world.heads.slice(0, 2))).toBeGreaterThanOrEqual(13);
 });
 
@@ -152,7 +152,7 @@ test("a halted sidecar forwards no blocks", async () => {
   const reader = world.add("reader", { isSequencer: false });
   world.begin();
   await world.run(10);
-  reader.stop = { reason: "Crema has forked", serial: 1 };
+  reader.halt.begin("Crema has forked", 1);
   const before = reader.opNode.head.number;
   await world.run(10);
   expect(reader.opNode.head.number).toBe(before);

@@ -59,7 +59,7 @@ test("CHAIN-3: a checker that rejects valid blocks halts only itself", async () 
   const [broken] = world.sets;
   if (broken !== undefined) broken.execution.isBroken = true;
   await world.run(20);
-  expect(broken?.stop?.reason).toMatch(/is invalid/);
+  expect(broken?.halt.reason).toMatch(/is invalid/);
   expect(Math.min(...world.heads.slice(1))).toBeGreaterThanOrEqual(20);
 });
 
@@ -126,7 +126,7 @@ test("a chain with an invalid confirmed block halts, and continues from the bloc
   await world.run(2);
   isSpoiling = false;
   const before = world.heads[0] ?? 0;
-  for (const set of world.sets) set.stop = { reason: "derivation has another block", serial: 1 };
+  for (const set of world.sets) set.halt.begin("derivation has another block", 1);
   await world.run(10);
   expect(Math.max(...world.heads)).toBeLessThanOrEqual(before + 1);
   const good = world.sets[0]?.opNode.blockAt(8n);

@@ -7,6 +7,7 @@ import * as Settings from "../../../src/opstack/chain/settings.ts";
 import type { BlockCheck, Verdict } from "../../../src/opstack/checks/blockCheck.ts";
 import type { Payload } from "../../../src/opstack/payload.ts";
 import type { Attestation } from "../../../src/opstack/sidecar/attestation.ts";
+import { Halt } from "../../../src/opstack/sidecar/halt.ts";
 import { createMetrics } from "../../../src/opstack/sidecar/metrics.ts";
 import { ATTEST_PATH, Peers } from "../../../src/opstack/sidecar/peers.ts";
 import { Session, type SessionPorts } from "../../../src/opstack/sidecar/session.ts";
@@ -76,7 +77,7 @@ export class NodeSet {
   session: Session | undefined;
   isCut = false;
   checkpoints: SessionPorts["checkpoints"];
-  stop: { readonly reason: string; readonly serial: number } | undefined;
+  readonly halt = new Halt(createMetrics(), silentLogger);
   readonly #world: World;
   readonly #options: SetOptions;
   #control = new AbortController();
@@ -96,7 +97,7 @@ export class NodeSet {
       conductorTimeoutMs: CONDUCTOR_TIMEOUT_MS,
       pool: () => world.pool(),
       commit: async (payload) => {
-        const offerResult = this.stop === undefined ? await this.session?.commit(payload) : undefined;
+        const offerResult = this.halt.isActive ? undefined : await this.session?.commit(payload);
         if (offerResult?.kind !== "confirmed") throw new Error("not confirmed");
       },
       mayStart: () => this.session?.confirmed.isCaughtUp === true,
@@ -124,7 +125,7 @@ export class NodeSet {
           .map(({ name }) => ({ name, url: `http://${name}${PEER_PREFIX}` })),
         clock,
         fetch: (input, init) => world.request(this, input as URL, init),
-        refused: (checker, reason) => this.session?.notSigned(checker, reason),
+        refused: (checker, reason) => this.session?.obstacles.notSigned(checker, reason),
       }),
       metrics: createMetrics(),
       clock,
@@ -137,13 +138,7 @@ export class NodeSet {
       forks: new Map(),
       restartCommand: undefined,
       checkpoints: this.checkpoints,
-      halted: () => this.stop?.reason,
-      halt: (reason, serial) => {
-        this.stop ??= { reason, serial };
-      },
-      continued: (serial) => {
-        if (this.stop !== undefined && serial > this.stop.serial) this.stop = undefined;
-      },
+      halt: this.halt,
     };
     let checked = 0n;
     while (!signal.aborted) {

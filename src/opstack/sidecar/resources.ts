@@ -1,0 +1,147 @@
+import { join } from "node:path";
+import * as z from "zod";
+
+import type { Bls } from "../../crypto/bls.ts";
+import { createNativeBls } from "../../crypto/blsNative.ts";
+import type { Hash } from "../../crypto/hash.ts";
+import { createRpc, type RpcClient } from "../../http/rpcClient.ts";
+import { Problems } from "../../program/problems.ts";
+import { readEngineSecret, readKey } from "../../program/secrets.ts";
+import { NamespaceId } from "../../protocol/scalars.ts";
+import type { Clock } from "../../runtime/clock.ts";
+import type { Logger } from "../../runtime/logger.ts";
+import { withoutRepeats } from "../../runtime/withoutRepeats.ts";
+import { READING_CREMA } from "../../sdk/service/cremaProblems.ts";
+import { readLeases } from "../../sdk/service/leaseFile.ts";
+import { submitterOf, type ClientLease } from "../../sdk/transactions/lease.ts";
+import { clientFromNetworkFile, readNetworkFile } from "../../sdk/networkFile.ts";
+import { Checkpoints } from "../chain/checkpoint.ts";
+import type { Chain } from "../chain/confirmedChain.ts";
+import { createBlockCheck, type BlockCheckOptions } from "../checks/createBlockCheck.ts";
+import { parseRollupConfig } from "../checks/rollupConfig.ts";
+import { createOrderCheck } from "../ordering/createOrderCheck.ts";
+import { NamespaceReader } from "../ordering/namespaceReader.ts";
+import type { CheckerKey } from "./checker.ts";
+import type { SidecarConfig } from "./config.ts";
+import { createMetrics, type Metrics } from "./metrics.ts";
+import { createOpNode, type OpNode } from "./opNode.ts";
+import type { SessionPorts } from "./session.ts";
+
+const chainConfig = z.looseObject({ l2_chain_id: z.int().positive(), block_time: z.int().positive() });
+
+/** The chain that op-node says it runs. */
+export interface Rollup {
+  readonly chainId: number;
+  readonly blockTimeMs: number;
+  /** op-node's whole response to `optimism_rollupConfig`. */
+  readonly answer: unknown;
+}
+
+/** The ports that depend on op-node's chain. Each session has its own, because op-node may have been given a new fork. */
+export type ChainPorts = Pick<
+  SessionPorts,
+  "chain" | "client" | "check" | "orderCheck" | "checkpoints" | "blockTimeMs" | "forks"
+> & { readonly orderReader: NamespaceReader };
+
+/** The keys, files and services that a sidecar's settings name. */
+export class Resources {
+  readonly config: SidecarConfig;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  /** What is failing outside the session. */
+  readonly problems: Problems;
+  readonly key: CheckerKey | undefined;
+  readonly opNode: OpNode;
+  readonly #nodeRpc: RpcClient;
+  readonly #engine: RpcClient;
+  readonly #l1: RpcClient;
+  readonly #leasesFor: (namespace: NamespaceId) => readonly ClientLease[];
+  readonly #genesis: Hash;
+  readonly #bls: Bls;
+
+  private constructor(config: SidecarConfig, log: Logger, clock: Clock, bls: Bls) {
+    const logger = withoutRepeats(log, clock);
+    const seed = config.keyFile === null ? undefined : readKey(config.keyFile, "keyFile", logger);
+    const jwtSecret = readEngineSecret(config.engineJwtFile);
+    this.#leasesFor = readLeases(config, logger);
+    this.#genesis = readNetworkFile(config.network).genesisHash;
+    this.#nodeRpc = createRpc({ url: config.opNodeUrl });
+    this.#engine = createRpc({ url: config.engineUrl, jwtSecret });
+    this.#l1 = createRpc({ url: config.l1Url });
+    this.#bls = bls;
+    this.config = config;
+    this.clock = clock;
+    this.logger = logger;
+    this.metrics = createMetrics();
+    this.problems = new Problems(log, clock);
+    this.key = seed && { seed, publicKey: submitterOf(seed) };
+    this.opNode = createOpNode(this.#nodeRpc);
+  }
+
+  /** Reads the files, but contacts no service yet. */
+  static async open(config: SidecarConfig, log: Logger, clock: Clock): Promise<Resources> {
+    return new Resources(config, log, clock, await createNativeBls());
+  }
+
+  /** Probes the execution client and L1 until the signal aborts. Otherwise, they are asked only when there is a block to check. */
+  watch(signal: AbortSignal): void {
+    const { problems } = this;
+    void problems.watch(
+      "the execution client (engineUrl)",
+      () => this.#engine.call("eth_chainId", [], { signal }),
+      signal,
+    );
+    void problems.watch("L1 (l1Url)", () => this.#l1.call("eth_blockNumber", [], { signal }), signal);
+  }
+
+  async readRollup(signal: AbortSignal): Promise<Rollup> {
+    const answer = await this.#nodeRpc.call("optimism_rollupConfig", [], { signal });
+    const { l2_chain_id: chainId, block_time: blockTime } = chainConfig.parse(answer);
+    return { chainId, blockTimeMs: blockTime * 1_000, answer };
+  }
+
+  /** The caller has to close `orderReader`. */
+  async openChain({ chainId, blockTimeMs, answer: rollup }: Rollup): Promise<ChainPorts> {
+    const { config, problems, clock, logger } = this;
+    const engine = this.#engine;
+    const namespace = NamespaceId(BigInt(chainId));
+    const client = await clientFromNetworkFile(config.network, {
+      bls: this.#bls,
+      leases: this.#leasesFor(namespace),
+      onPoll: (failure) => problems.note(READING_CREMA, failure),
+    });
+    const overlook = config.l1Check === "warn" ? warningInstead(logger) : undefined;
+    const check = createBlockCheck({
+      engine,
+      l1: this.#l1,
+      rollup,
+      confirmations: config.l1Confirmations,
+      clock,
+      overlook,
+    });
+    const chain = { genesis: this.#genesis, namespace, owner: config.owner };
+    const checkpoints = await openCheckpoints(config.dataDir, chain, logger);
+    const orderReader = new NamespaceReader({ client, namespace, rpc: engine, clock, logger });
+    const orderCheck = createOrderCheck({ engine, reader: orderReader, rollup });
+    const { forks } = parseRollupConfig(rollup);
+    return { chain, client, check, orderCheck, orderReader, checkpoints, blockTimeMs, forks };
+  }
+}
+
+function warningInstead(logger: Logger): BlockCheckOptions["overlook"] {
+  return ({ number: block }, { rule, reason }) => {
+    logger.warn("L1 would contradict this block; ignoring that because l1Check is set to warn", {
+      block,
+      rule,
+      reason,
+    });
+  };
+}
+
+async function openCheckpoints(dataDir: string | null, chain: Chain, logger: Logger): Promise<Checkpoints | undefined> {
+  if (dataDir === null) return undefined;
+  const { checkpoints, ignored } = await Checkpoints.open(join(dataDir, "checkpoints"), chain);
+  if (ignored !== undefined) logger.info("no checkpoint to continue from", { reason: ignored });
+  return checkpoints;
+}
