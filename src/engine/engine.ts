@@ -29,6 +29,7 @@ import type { Evidence, Offence } from "../protocol/Evidence.ts";
 import * as Header from "../protocol/Header.ts";
 import type { Contents } from "../protocol/Payload.ts";
 import { View } from "../protocol/scalars.ts";
+import * as Transaction from "../protocol/Transaction.ts";
 import { verified } from "../protocol/Verified.ts";
 import * as Vote from "../protocol/Vote.ts";
 import { assert, unreachable } from "../runtime/assert.ts";
@@ -525,7 +526,7 @@ export class RunningEpoch {
       const opened = this.#payloads.opened(Header.hash(header));
       const { timestamp } = header;
       const paid = leases.finalized({ timestamp, leased: opened?.leased ?? [] }, ({ namespace, hash }) => {
-        return !mempool.included.has(Mempool.keyOf(namespace, hash));
+        return !mempool.included.has(Transaction.keyOf(namespace, hash));
       });
       if (opened === undefined) {
         unopened.push(header);

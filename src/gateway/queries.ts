@@ -1,6 +1,5 @@
 import { readPayload } from "../chain/payloadFiles.ts";
 import type { FinalBlock } from "../chain/records.ts";
-import { keyOf } from "../mempool/mempool.ts";
 import type { FinalizedHeader } from "../lightclient/finalizedHeader.ts";
 import type { GatewayQueries } from "../api/gatewayQueries.ts";
 import type { FinalizationQuery, FinalizedBlock } from "../api/history.ts";
@@ -32,14 +31,15 @@ export function createQueries(ports: FollowerPorts, follower: Follower): Gateway
   ): Promise<SubmitOutcome> {
     if (archive.placeOf(transaction.namespace, hash) !== undefined) return { kind: "duplicate", hash };
     const outcome = await node.submit(transaction, sender);
-    if (outcome.kind === "accepted" || outcome.kind === "duplicate") pending.add(keyOf(transaction.namespace, hash));
+    if (outcome.kind === "accepted" || outcome.kind === "duplicate")
+      pending.add(Transaction.keyOf(transaction.namespace, hash));
     keepNewest(pending, PENDING_MAX);
     return outcome;
   }
 
   function transaction(...[namespace, hash]: Parameters<GatewayQueries["transaction"]>): TransactionPlace {
     const place = archive.placeOf(namespace, hash);
-    const key = keyOf(namespace, hash);
+    const key = Transaction.keyOf(namespace, hash);
     if (place === undefined) return { kind: pending.has(key) ? "pending" : "unknown" };
     pending.delete(key);
     return { kind: "finalized", ...place };

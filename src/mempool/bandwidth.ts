@@ -1,8 +1,9 @@
 import { SEATS_MAX } from "../protocol/Committee.ts";
+import type { Lease } from "../protocol/Lease.ts";
 import type { Transaction } from "../protocol/Transaction.ts";
 import type { Clock } from "../runtime/clock.ts";
 import { setNewest } from "../runtime/keepNewest.ts";
-import type { Lease } from "../protocol/Lease.ts";
+import { TokenBucket } from "../runtime/tokenBucket.ts";
 import { ENTRY_BYTES } from "./mempool.ts";
 import type { OpenedPayload } from "./openPayload.ts";
 
@@ -29,29 +30,6 @@ export interface Demand {
   readonly waitingBytes: number;
 }
 
-/** A token bucket whose level may be negative. */
-class Bucket {
-  #level = Infinity;
-  #atMs = 0;
-  readonly #burstMs: number;
-  bytesPerSecond: number;
-
-  constructor(bytesPerSecond: number, burstMs: number) {
-    this.bytesPerSecond = bytesPerSecond;
-    this.#burstMs = burstMs;
-  }
-
-  level(nowMs: number): number {
-    const perMs = this.bytesPerSecond / 1_000;
-    return Math.min(perMs * this.#burstMs, this.#level + perMs * (nowMs - this.#atMs));
-  }
-
-  take(bytes: number, nowMs: number, lowest = -Infinity): void {
-    this.#level = Math.max(lowest, this.level(nowMs) - bytes);
-    this.#atMs = nowMs;
-  }
-}
-
 /**
  * FREE-1 to FREE-3: decides whether the network has bandwidth for a user's transaction. The limit applies before a
  * transaction is accepted, so no accepted transaction has to wait for it.
@@ -59,30 +37,30 @@ class Bucket {
 export class Bandwidth {
   readonly #clock: Clock;
   /** Drained by the free traffic in final blocks, whichever member accepted it. */
-  readonly #free: Bucket;
+  readonly #free: TokenBucket;
   /** Drained by what this node accepts while the free lane is closed. */
-  readonly #reserve: Bucket;
+  readonly #reserve: TokenBucket;
   /** Drained by what this node accepts under each lease. */
-  readonly #leases = new Map<bigint, Bucket>();
+  readonly #leases = new Map<bigint, TokenBucket>();
   readonly #senders = new Map<string, { readonly bytes: number; readonly atMs: number }>();
 
   constructor(clock: Clock, freeBytesPerSecond: number) {
     this.#clock = clock;
-    this.#free = new Bucket(freeBytesPerSecond, BURST_MS);
-    this.#reserve = new Bucket(0, RESERVE_MS);
+    this.#free = new TokenBucket(freeBytesPerSecond, BURST_MS);
+    this.#reserve = new TokenBucket(0, RESERVE_MS);
     this.shareAmong(SEATS_MAX);
   }
 
   /** Called with the size of each committee that this node serves in. */
   shareAmong(members: number): void {
-    this.#reserve.bytesPerSecond = (RESERVED_SHARE * this.#free.bytesPerSecond) / members;
+    this.#reserve.perSecond = (RESERVED_SHARE * this.#free.perSecond) / members;
   }
 
   /** Called for each final block. `paid` are its transactions that were charged to a lease. */
   finalized({ bytes: payload, namespaces }: OpenedPayload, paid: readonly Transaction[]): void {
     const transactions = namespaces.reduce((sum, { hashes }) => sum + hashes.length, 0) - paid.length;
     const bytes = payload.length - paid.reduce((sum, { envelope }) => sum + envelope.length, 0);
-    const lowest = (-DEBT_MS_MAX * this.#free.bytesPerSecond) / 1_000;
+    const lowest = (-DEBT_MS_MAX * this.#free.perSecond) / 1_000;
     this.#free.take(bytes + transactions * ENTRY_BYTES, this.#clock.monotonicMs(), lowest);
   }
 
@@ -90,7 +68,7 @@ export class Bandwidth {
   find({ sender, bytes, lease, waitingBytes }: Demand): (() => void) | undefined {
     const nowMs = this.#clock.monotonicMs();
     if (lease !== undefined) {
-      const bucket = this.#leases.get(lease.id) ?? new Bucket(lease.bytesPerSecond, BURST_MS);
+      const bucket = this.#leases.get(lease.id) ?? new TokenBucket(lease.bytesPerSecond, BURST_MS);
       if (bucket.level(nowMs) > 0) {
         return () => {
           bucket.take(bytes, nowMs);

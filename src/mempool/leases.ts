@@ -2,6 +2,7 @@ import { verifyEd25519Native } from "../crypto/ed25519Native.ts";
 import type { Hash } from "../crypto/hash.ts";
 import type { Lease } from "../protocol/Lease.ts";
 import * as Transaction from "../protocol/Transaction.ts";
+import { TokenBucket } from "../runtime/tokenBucket.ts";
 
 /** A transaction in a block that names a lease. */
 export interface LeasedTransaction extends Transaction.Transaction {
@@ -35,9 +36,8 @@ const FILL_MS_MIN = 50;
 
 interface Account {
   readonly lease: Lease;
-  /** Bytes in the bucket as of `filledMs`. A large transaction can make this negative. */
-  level: number;
-  filledMs: number;
+  /** Runs on `LeaseBook.#filledMs`. A large transaction can make its level negative. */
+  readonly bucket: TokenBucket;
 }
 
 /**
@@ -61,9 +61,9 @@ export class LeaseBook {
     const before = new Map(this.#accounts);
     this.#accounts.clear();
     for (const lease of leases) {
-      const known = before.get(lease.id);
-      const { level, filledMs } = known ?? { level: capacityOf(lease), filledMs: this.#filledMs };
-      this.#accounts.set(lease.id, { lease, level, filledMs });
+      const bucket = before.get(lease.id)?.bucket ?? new TokenBucket(lease.bytesPerSecond, BUCKET_MS);
+      bucket.perSecond = lease.bytesPerSecond;
+      this.#accounts.set(lease.id, { lease, bucket });
     }
   }
 
@@ -135,13 +135,12 @@ export class LeaseBook {
       if (named === undefined || !isNew(transaction)) continue;
       const { account, data, use } = named;
       const { lease } = use;
-      const level = this.#levelAt(account, this.#filledMs);
+      const level = account.bucket.level(this.#filledMs);
       const rest = level - transaction.envelope.length;
       if (level <= 0 || checked.has(lease)) continue;
       if (rest < 0) checked.add(lease);
       if (rest < 0 && !this.#isSigned(account, transaction, data, use)) continue;
-      account.level = rest;
-      account.filledMs = this.#filledMs;
+      account.bucket.take(transaction.envelope.length, this.#filledMs);
       charged.push(transaction);
     }
     return charged;
@@ -168,25 +167,17 @@ export class LeaseBook {
     const allowances = new Map<string, number>();
     for (const account of this.#accounts.values()) {
       const { id } = account.lease;
-      const level = this.#levelAt(account, filledMs);
+      const level = account.bucket.level(filledMs);
       // The claims in these blocks are unverified, so they can reduce the allowance but never exhaust it.
       const left = Math.max(1, level - (used.get(id) ?? 0));
       if (level > 0 && isActive(account.lease, nowMs)) allowances.set(sourceOf(id), left);
     }
     return allowances;
   }
-
-  #levelAt({ lease, level, filledMs }: Account, nowMs: number): number {
-    return Math.min(capacityOf(lease), level + (lease.bytesPerSecond * (nowMs - filledMs)) / 1_000);
-  }
 }
 
 function isActive({ fromMs, untilMs }: Lease, atMs: bigint): boolean {
   return fromMs <= atMs && atMs < untilMs;
-}
-
-function capacityOf({ bytesPerSecond }: Lease): number {
-  return (bytesPerSecond * BUCKET_MS) / 1_000;
 }
 
 function fillMs(from: bigint, to: bigint): number {

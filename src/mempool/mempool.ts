@@ -3,7 +3,7 @@ import { crc32 } from "node:zlib";
 import type { Hash } from "../crypto/hash.ts";
 import * as HandoverIndex from "../protocol/HandoverIndex.ts";
 import type { NamespaceId } from "../protocol/scalars.ts";
-import type { Transaction } from "../protocol/Transaction.ts";
+import { keyOf, type Transaction } from "../protocol/Transaction.ts";
 import { expectPresent } from "../runtime/assert.ts";
 import { keepNewest } from "../runtime/keepNewest.ts";
 
@@ -88,11 +88,6 @@ export function createMempool(limits: Limits = DEFAULT_LIMITS): Mempool {
     nextSequence: 0,
     crowded: 0,
   };
-}
-
-/** MEM-2: a transaction is identified by its namespace and envelope. */
-export function keyOf(namespace: NamespaceId, hash: Hash): string {
-  return `${String(namespace)}/${hash}`;
 }
 
 /**

@@ -1,6 +1,5 @@
 import type { Hash } from "../crypto/hash.ts";
 import type { LeasedTransaction } from "./leases.ts";
-import { keyOf } from "./mempool.ts";
 import type { BlockLimits } from "../protocol/ClusterConfig.ts";
 import * as HandoverIndex from "../protocol/HandoverIndex.ts";
 import * as NamespaceTable from "../protocol/NamespaceTable.ts";
@@ -48,5 +47,6 @@ export function withHashes(bytes: Uint8Array, payload: Payload.Payload, hashOf?:
 
 /** The mempool keys of all transactions. */
 export function* keysOf(opened: Pick<OpenedPayload, "namespaces">): Generator<string> {
-  for (const { namespace, hashes } of opened.namespaces) for (const hash of hashes) yield keyOf(namespace, hash);
+  for (const { namespace, hashes } of opened.namespaces)
+    for (const hash of hashes) yield Transaction.keyOf(namespace, hash);
 }

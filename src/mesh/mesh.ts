@@ -3,7 +3,7 @@ import type { Offence, PeerId, Transport } from "../network/transport.ts";
 import type { BlockLimits } from "../protocol/ClusterConfig.ts";
 import type { SignedResume } from "../protocol/Resume.ts";
 import type { Transaction } from "../protocol/Transaction.ts";
-import { AssertionError } from "../runtime/assert.ts";
+import { isBug } from "../runtime/assert.ts";
 import type { Logger } from "../runtime/logger.ts";
 import { WorkQueue, type Thread, type Urgency } from "../runtime/workQueue.ts";
 import { answeredNumber, decode, encode, priorityOf, typeOf, type EpochMessage, type Message } from "./message.ts";
@@ -36,13 +36,6 @@ const URGENCIES: Readonly<Record<Message["type"], Urgency>> = {
   transactions: "bulk",
   resumes: "bulk",
 };
-
-/** Bugs throw these types of errors. A failing disk or signer throws others. */
-const BUGS = [AssertionError, RangeError, TypeError] as const;
-
-export function isBug(error: unknown): error is Error {
-  return BUGS.some((type) => error instanceof type);
-}
 
 /** Handlers must return quickly. */
 export interface MeshHandlers {

@@ -1,8 +1,9 @@
 import type { Ending } from "../engine/engine.ts";
 import type { Members } from "../engine/members.ts";
-import { isBug } from "../mesh/mesh.ts";
+import { isBug } from "../runtime/assert.ts";
 import { sleep, type Clock } from "../runtime/clock.ts";
 import type { Logger } from "../runtime/logger.ts";
+import { backoffMs, type Backoff } from "../runtime/retry.ts";
 
 /** The stages of a node. Each ends when `signal` aborts. */
 export interface Stages {
@@ -18,9 +19,8 @@ export interface Stages {
   isResumeDue(): boolean;
 }
 
-/** The initial backoff after an error. It doubles with each failure. */
-const PAUSE_MS = 1_000;
-const PAUSE_MS_MAX = 60_000;
+/** The pause after an internal error. */
+const BACKOFF: Backoff = { firstMs: 1_000, maxMs: 60_000 };
 
 /**
  * Runs the node's main loop until `signal` aborts. Rejects only if the disk or the signer fails. After an internal
@@ -32,7 +32,7 @@ export async function runEpochs(
   signal: AbortSignal,
 ): Promise<void> {
   let ending: Ending = "behind";
-  let pauseMs = PAUSE_MS;
+  let failures = 0;
   while (!signal.aborted) {
     const stage = stages.begin();
     try {
@@ -41,12 +41,13 @@ export async function runEpochs(
       if (members === undefined) await stages.follow(stage);
       else logger.info("epoch", { epoch: members.epoch, committee: members.committee.id, seat: members.seat });
       ending = members === undefined ? "handover" : await stages.runEpoch(members, stage);
-      if (ending === "handover") pauseMs = PAUSE_MS;
+      if (ending === "handover") failures = 0;
     } catch (error) {
       if (!isBug(error)) throw error;
+      failures += 1;
+      const pauseMs = backoffMs(BACKOFF, failures);
       logger.error("re-entering the epoch after an internal error", { error, pauseMs });
       await sleep(clock, pauseMs, signal);
-      pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX);
       ending = "behind";
     }
   }

@@ -99,3 +99,8 @@ export function open(envelope: Uint8Array): EnvelopeResult {
   };
   return { ok: true, data: envelope.subarray(LEASED_OVERHEAD_BYTES), use };
 }
+
+/** MEM-2: a transaction is identified by its namespace and envelope. */
+export function keyOf(namespace: NamespaceId, hash: Hash): string {
+  return `${String(namespace)}/${hash}`;
+}

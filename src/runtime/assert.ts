@@ -3,6 +3,13 @@ export class AssertionError extends Error {
   override readonly name = "AssertionError";
 }
 
+/** Bugs throw these types of errors. A failing disk or signer throws others. */
+const BUGS = [AssertionError, RangeError, TypeError] as const;
+
+export function isBug(error: unknown): error is Error {
+  return BUGS.some((type) => error instanceof type);
+}
+
 /** Throws if `condition` does not hold. Assertions stay enabled in production. */
 export function assert(condition: unknown, message: string): asserts condition {
   if (!condition) throw new AssertionError(message);

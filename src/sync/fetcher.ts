@@ -1,8 +1,9 @@
 import type { Answer, Question } from "../chain/question.ts";
-import { isBug } from "../mesh/mesh.ts";
+import { isBug } from "../runtime/assert.ts";
 import type { CancelTimer, Clock } from "../runtime/clock.ts";
 import { toError } from "../runtime/errors.ts";
 import type { Random } from "../runtime/random.ts";
+import { backoffMs } from "../runtime/retry.ts";
 
 /** A member of the committee, or a gateway. */
 export interface Source {
@@ -42,8 +43,8 @@ export interface FetchOptions<T> {
 
 /** The factor by which the fan-out grows with each step of a round. */
 const GROWTH = 2;
-/** How many times the backoff between rounds may double. */
-const DOUBLINGS_MAX = 4;
+/** The longest pause between two rounds, as a multiple of `patienceMs`. */
+const PATIENCE_FACTOR_MAX = 16;
 /** The cap on a source's count of consecutive failures. */
 const FAILURES_MAX = 8;
 
@@ -128,8 +129,8 @@ export class Fetcher {
         width = chosen.length === 0 ? 1 : width * GROWTH;
         let pauseMs = patienceMs;
         if (chosen.length === 0 && asked.size > 0) {
-          pauseMs = patienceMs * 2 ** Math.min(rounds, DOUBLINGS_MAX);
           rounds += 1;
+          pauseMs = backoffMs({ firstMs: patienceMs, maxMs: PATIENCE_FACTOR_MAX * patienceMs }, rounds);
           if (rounds >= roundsMax) {
             stop();
             return;

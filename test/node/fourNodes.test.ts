@@ -1,7 +1,6 @@
 import { afterEach, describe, expect, it } from "vitest";
 
 import { createNativeBls } from "../../src/crypto/blsNative.ts";
-import { keyOf } from "../../src/mempool/mempool.ts";
 import { ed25519KeyOf } from "../../src/crypto/ed25519.ts";
 import { createTlsTransport, type TlsTransport } from "../../src/network/tlsTransport.ts";
 import { Core } from "../../src/node/core.ts";
@@ -114,7 +113,7 @@ describe("nodes", () => {
     await ready;
     const included = await includedIn(third);
     for (const { namespace, envelope } of [one, two]) {
-      expect(included).toContain(keyOf(namespace, Transaction.hash({ envelope })));
+      expect(included).toContain(Transaction.keyOf(namespace, Transaction.hash({ envelope })));
     }
     for (let height = 0n; height <= 12n; height++) {
       const hashes = await Promise.all(nodes.map(async (node) => (await node.blockAt(Height(height)))?.hash));
@@ -131,7 +130,7 @@ describe("nodes", () => {
     expect(await nodes[0]?.submit(transaction)).toEqual({ kind: "accepted" });
     await ready;
     for (const node of nodes) {
-      expect(await includedIn(node)).toContain(keyOf(transaction.namespace, Transaction.hash(transaction)));
+      expect(await includedIn(node)).toContain(Transaction.keyOf(transaction.namespace, Transaction.hash(transaction)));
     }
   });
 });

@@ -55,7 +55,7 @@ describe("a user's transaction", () => {
     expect(submit(ports, plain(1), self)).toMatchObject({ kind: "accepted" });
     const hash = Transaction.hash(plain(1));
     expect(submit(ports, plain(1), self)).toEqual({ kind: "duplicate", hash });
-    Mempool.markIncluded(ports.mempool, [Mempool.keyOf(namespace, hash)]);
+    Mempool.markIncluded(ports.mempool, [Transaction.keyOf(namespace, hash)]);
     expect(submit(ports, plain(1), self)).toEqual({ kind: "duplicate", hash });
   });
 
@@ -122,7 +122,7 @@ describe("a user's transaction", () => {
     const kinds = [1, 2, 3].map((label) => submit(ports, plain(label), self).kind);
     expect(kinds).toEqual(["accepted", "accepted", "overloaded"]);
     expect(submit(ports, await leased(1), self)).toMatchObject({ kind: "accepted" });
-    Mempool.markIncluded(ports.mempool, [Mempool.keyOf(namespace, Transaction.hash(plain(1)))]);
+    Mempool.markIncluded(ports.mempool, [Transaction.keyOf(namespace, Transaction.hash(plain(1)))]);
     expect(submit(ports, plain(3), self)).toMatchObject({ kind: "accepted" });
     expect(submit(ports, plain(4), self)).toMatchObject({ kind: "overloaded" });
     const busy = { ...ports, budget: { ...ports.budget, recentBytes: 100_000 } };

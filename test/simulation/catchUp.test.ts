@@ -1,6 +1,5 @@
 import { describe, expect, it } from "vitest";
 
-import { keyOf } from "../../src/mempool/mempool.ts";
 import { NamespaceId } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
 import { includedIn } from "../support/included.ts";
@@ -74,7 +73,8 @@ describe("state sync", () => {
     for (let serial = 0; serial < 20; serial++) {
       const transaction = Transaction.plain(NamespaceId(1n), new Uint8Array(8).fill(serial));
       const outcome = await whileRunning(world, follower.submit(transaction));
-      if (outcome.kind === "accepted") keys.push(keyOf(transaction.namespace, Transaction.hash(transaction)));
+      if (outcome.kind === "accepted")
+        keys.push(Transaction.keyOf(transaction.namespace, Transaction.hash(transaction)));
     }
     expect(keys).toHaveLength(20);
     await world.run(world.scheduler.nowMs + 10_000);

@@ -1,7 +1,6 @@
 import type { Bls } from "../../src/crypto/bls.ts";
 import { keccakHash, type Hash } from "../../src/crypto/hash.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
-import { keyOf } from "../../src/mempool/mempool.ts";
 import type { Logger } from "../../src/runtime/logger.ts";
 import type { Random } from "../../src/runtime/random.ts";
 import { includedIn } from "../support/included.ts";
@@ -182,7 +181,7 @@ async function isIncluded(
   for (const index of honest) {
     const engine = world.machines[index]?.engine;
     const included = engine === undefined ? new Set<string>() : await includedIn(engine);
-    const keys = awaited.map((transaction) => keyOf(transaction.namespace, Transaction.hash(transaction)));
+    const keys = awaited.map((transaction) => Transaction.keyOf(transaction.namespace, Transaction.hash(transaction)));
     if (!keys.every((key) => included.has(key))) return false;
   }
   return true;

@@ -1,6 +1,5 @@
 import type { Hash } from "../../src/crypto/hash.ts";
 import type { ReadableNode } from "./readable.ts";
-import { keyOf } from "../../src/mempool/mempool.ts";
 import { Height } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
 
@@ -27,7 +26,7 @@ export async function includedIn(
     const [block, payload] = [await engine.blockAt(height), await engine.payload(height)];
     if (block === undefined || payload === undefined) break;
     for (const { namespace, envelopes } of payload) {
-      for (const envelope of envelopes) seen.keys.add(keyOf(namespace, Transaction.hash({ envelope })));
+      for (const envelope of envelopes) seen.keys.add(Transaction.keyOf(namespace, Transaction.hash({ envelope })));
     }
     seen.height = height;
     seen.hash = block.hash;

@@ -2,7 +2,7 @@ import * as Mempool from "../../mempool/mempool.ts";
 import { TRANSACTIONS_BYTES_MAX, TRANSACTIONS_MAX } from "../../mesh/message.ts";
 import type { Mesh } from "../../mesh/mesh.ts";
 import type { PeerId } from "../../network/transport.ts";
-import type * as Transaction from "../../protocol/Transaction.ts";
+import * as Transaction from "../../protocol/Transaction.ts";
 import type { Clock } from "../../runtime/clock.ts";
 
 /** How many leaders get a transaction at once. */
@@ -62,7 +62,7 @@ export class Forwarding {
   /** Forwards a user's transaction that is in the pool. */
   submitted(transaction: Mempool.HashedTransaction): void {
     if (this.#leaders.length === 0) this.#leaders = this.#schedule?.upcoming() ?? [];
-    const key = Mempool.keyOf(transaction.namespace, transaction.hash);
+    const key = Transaction.keyOf(transaction.namespace, transaction.hash);
     this.#forward(key, { transaction, given: new Set(), until: NO_VIEW });
   }
 

@@ -8,6 +8,7 @@ import * as Vote from "../../protocol/Vote.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import { keepNewest } from "../../runtime/keepNewest.ts";
 import type { Logger } from "../../runtime/logger.ts";
+import { Serial } from "../../runtime/serial.ts";
 import type { Signer } from "../../signer/signer.ts";
 import type { Members } from "../members.ts";
 import type { PayloadKeeper } from "../payloads.ts";
@@ -40,7 +41,7 @@ export class Votes {
   readonly #ports: VotesPorts;
   readonly #own = new Map<string, Vote.SignedVote>();
   readonly #signing = new Set<string>();
-  #turn: Promise<void> = Promise.resolve();
+  readonly #turns = new Serial();
   #refused = "";
 
   constructor(ports: VotesPorts) {
@@ -65,7 +66,7 @@ export class Votes {
 
   /** Resolves once all votes requested so far have been signed and sent. */
   settled(): Promise<void> {
-    return this.#turn;
+    return this.#turns.idle();
   }
 
   #afterSigning(vote: Vote.Vote, send: (signed: Vote.SignedVote) => void | Promise<void>): void {
@@ -102,10 +103,10 @@ export class Votes {
       feed({ type: "vote", from: SELF, vote: signed });
     };
     durable.catch(() => undefined);
-    this.#turn = this.#turn
-      .then(work)
-      .catch(fail)
-      .finally(() => this.#signing.delete(key));
+    void this.#turns.run(async () => {
+      await work().catch(fail);
+      this.#signing.delete(key);
+    });
   }
 
   #remember(key: string, signed: Vote.SignedVote): void {

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 
 import { keccakHash } from "../../../src/crypto/hash.ts";
 import { chooseTransactions, l1Fields } from "../../../src/engine/building/buildBlock.ts";
-import { add, createMempool, keyOf } from "../../../src/mempool/mempool.ts";
+import { add, createMempool } from "../../../src/mempool/mempool.ts";
 import * as Genesis from "../../../src/protocol/Genesis.ts";
 import type { Header } from "../../../src/protocol/Header.ts";
 import { Height, NamespaceId } from "../../../src/protocol/scalars.ts";
@@ -51,7 +51,7 @@ describe("chooseTransactions", () => {
   });
 
   it("GOSSIP-3: skips transactions that are in an ancestor", () => {
-    const carried = keyOf(hashed.namespace, hashed.hash);
+    const carried = Transaction.keyOf(hashed.namespace, hashed.hash);
     expect(chooseTransactions(ports, budget, new Set([carried]))).toEqual([]);
   });
 });

@@ -87,7 +87,7 @@ async function setUp(): Promise<SetUp> {
       const hashed = { ...transaction, hash: Transaction.hash(transaction) };
       expect(Mempool.add(mempool, hashed, "users", 0)).toBeUndefined();
       builder.wake();
-      return Mempool.keyOf(hashed.namespace, hashed.hash);
+      return Transaction.keyOf(hashed.namespace, hashed.hash);
     },
   };
 }
@@ -168,7 +168,7 @@ describe("Builder", () => {
     world.index = HandoverIndex.transaction(1, new Uint8Array(32));
     build(51n, last);
     clock.advance(config.emptyBlockDelayMs);
-    const key = Mempool.keyOf(HandoverIndex.NAMESPACE, Transaction.hash(world.index));
+    const key = Transaction.keyOf(HandoverIndex.NAMESPACE, Transaction.hash(world.index));
     expect(built()).toMatchObject([[{ nextCommittee: 1n }, [key]]]);
   });
 

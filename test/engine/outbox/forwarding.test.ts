@@ -125,7 +125,7 @@ describe("Forwarding", () => {
     const { namespace, hash } = submit();
     submit();
     await sent();
-    Mempool.markIncluded(mempool, [Mempool.keyOf(namespace, hash)]);
+    Mempool.markIncluded(mempool, [Transaction.keyOf(namespace, hash)]);
     forwarding.connected(peerOf(0));
     enterView(4n, [0, 1, 2, 3]);
     expect(await sent()).toEqual(once(0, 2));
@@ -148,7 +148,7 @@ describe("Forwarding", () => {
   it("lists its users' transactions that are not final", () => {
     const { forwarding, mempool, submit } = inEpoch();
     const [first, second] = [submit(), submit()];
-    Mempool.markIncluded(mempool, [Mempool.keyOf(first.namespace, first.hash)]);
+    Mempool.markIncluded(mempool, [Transaction.keyOf(first.namespace, first.hash)]);
     expect(forwarding.waiting()).toEqual([second]);
   });
 });
