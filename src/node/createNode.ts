@@ -34,7 +34,7 @@ import { replaceTransportKey } from "../signer/validatorKeys.ts";
 import { nodeFileSystem } from "../storage/nodeFileSystem.ts";
 import type { WriteAheadLog } from "../storage/writeAheadLog.ts";
 import { openAdminSocket, type AdminCommands } from "./admin/adminSocket.ts";
-import { Core } from "./core.ts";
+import { Core } from "./core/core.ts";
 import { ClockWatch } from "./health/clockWatch.ts";
 import { watchHealth, type HealthWatch, type OwnValidator } from "./health/health.ts";
 import { isBroken } from "./health/problems.ts";

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 
 import type { VoteMessage } from "../../src/mesh/message.ts";
-import { EARLY_BYTES_MAX, EARLY_PER_PEER_MAX, EarlyMessages } from "../../src/node/earlyMessages.ts";
+import { EARLY_BYTES_MAX, EARLY_PER_PEER_MAX, EarlyMessages } from "../../src/node/core/earlyMessages.ts";
 import { Epoch, View } from "../../src/protocol/scalars.ts";
 import * as Vote from "../../src/protocol/Vote.ts";
 import { peerOf, signedBy } from "../engine/support/fourMembers.ts";

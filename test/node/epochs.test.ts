@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 
 import type { Ending } from "../../src/engine/engine.ts";
-import { runEpochs, type Stages } from "../../src/node/epochs.ts";
+import { runEpochs, type Stages } from "../../src/node/core/epochs.ts";
 import { AssertionError } from "../../src/runtime/assert.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
 import { membersFrom } from "../engine/support/fourMembers.ts";

@@ -11,7 +11,7 @@ import {
   submit,
   acceptForwarded,
   type SubmissionPorts,
-} from "../../src/node/submissions.ts";
+} from "../../src/node/core/submissions.ts";
 import * as HandoverIndex from "../../src/protocol/HandoverIndex.ts";
 import { NamespaceId } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";

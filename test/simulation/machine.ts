@@ -1,7 +1,7 @@
 import type { Bls } from "../../src/crypto/bls.ts";
 import type { Hash } from "../../src/crypto/hash.ts";
-import { Core } from "../../src/node/core.ts";
 import type { PeerId, Transport } from "../../src/network/transport.ts";
+import { Core } from "../../src/node/core/core.ts";
 import type { ClusterConfig } from "../../src/protocol/ClusterConfig.ts";
 import type { Domain } from "../../src/protocol/Domain.ts";
 import * as Resume from "../../src/protocol/Resume.ts";
@@ -12,8 +12,8 @@ import { openLocalSigner } from "../../src/signer/localSigner.ts";
 import { createProtectionRecord } from "../../src/signer/protectionRecord.ts";
 import type { Signer, VotingKeys } from "../../src/signer/signer.ts";
 import { fresh } from "../../src/signer/slashingProtection.ts";
-import type { Source } from "../../src/sync/fetcher.ts";
 import { WriteAheadLog } from "../../src/storage/writeAheadLog.ts";
+import type { Source } from "../../src/sync/fetcher.ts";
 import { oneKey } from "../engine/support/plainSigner.ts";
 import { readable, type ReadableNode } from "../support/readable.ts";
 import { Disk, processFileSystem, processPayloads, processStore } from "./disk.ts";

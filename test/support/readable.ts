@@ -1,10 +1,10 @@
-import type { Core } from "../../src/node/core.ts";
 import type { NodeStatus } from "../../src/api/health.ts";
 import type { FinalizedBlock } from "../../src/api/history.ts";
+import type { Core } from "../../src/node/core/core.ts";
+import type { ClusterConfig } from "../../src/protocol/ClusterConfig.ts";
 import * as Header from "../../src/protocol/Header.ts";
 import * as Payload from "../../src/protocol/Payload.ts";
 import type { Height } from "../../src/protocol/scalars.ts";
-import type { ClusterConfig } from "../../src/protocol/ClusterConfig.ts";
 
 /** A node without a gateway, with methods that let tests query its chain. */
 export interface ReadableNode extends Pick<

@@ -8,7 +8,7 @@ import type { Clock } from "../../runtime/clock.ts";
 import type { Logger } from "../../runtime/logger.ts";
 import { seatedSigner, type Signer, type VotingKeys } from "../../signer/signer.ts";
 import type { Disabled } from "../../signer/slashingProtection.ts";
-import type { Core, Stage } from "../core.ts";
+import type { Core, Stage } from "../core/core.ts";
 import type { SourceState } from "../sources/sourceWatch.ts";
 import { chainFinding, clockErrorBySources, clockFinding, describeSources, sourceFinding } from "./chainFindings.ts";
 import { healthLog } from "./healthLog.ts";

@@ -4,7 +4,7 @@ import type { Health } from "../../api/health.ts";
 import type { L1Follower } from "../../l1/follower/l1Follower.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import { measureProcess } from "../../runtime/processMetrics.ts";
-import type { Core } from "../core.ts";
+import type { Core } from "../core/core.ts";
 import { NODE_PROBLEMS } from "../health/problems.ts";
 
 export interface NodeMetricsPorts {

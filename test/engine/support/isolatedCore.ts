@@ -1,7 +1,7 @@
 import type { L1View } from "../../../src/l1/follower/l1View.ts";
 import { decode, encode, type Message } from "../../../src/mesh/message.ts";
 import type { MessageHandler, Peer, PeerId, PeerStatus } from "../../../src/network/transport.ts";
-import { Core, type CorePorts } from "../../../src/node/core.ts";
+import { Core, type CorePorts } from "../../../src/node/core/core.ts";
 import type { Member } from "../../../src/protocol/Committee.ts";
 import { expectPresent } from "../../../src/runtime/assert.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";

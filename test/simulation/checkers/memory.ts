@@ -1,5 +1,5 @@
 import { ASKED_MAX, BYTES_PER_PEER_MAX } from "../../../src/mesh/mesh.ts";
-import { EARLY_PER_PEER_MAX } from "../../../src/node/earlyMessages.ts";
+import { EARLY_PER_PEER_MAX } from "../../../src/node/core/earlyMessages.ts";
 import { LISTED_MAX } from "../../../src/protocol/HandoverIndex.ts";
 import { RESTORED_MAX } from "../../../src/sync/payloads.ts";
 import type { Violation } from "./violation.ts";

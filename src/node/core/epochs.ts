@@ -1,9 +1,9 @@
-import type { Ending } from "../engine/engine.ts";
-import type { Members } from "../engine/members.ts";
-import { isBug } from "../runtime/assert.ts";
-import { sleep, type Clock } from "../runtime/clock.ts";
-import type { Logger } from "../runtime/logger.ts";
-import { backoffMs, type Backoff } from "../runtime/retry.ts";
+import type { Ending } from "../../engine/engine.ts";
+import type { Members } from "../../engine/members.ts";
+import { isBug } from "../../runtime/assert.ts";
+import { sleep, type Clock } from "../../runtime/clock.ts";
+import type { Logger } from "../../runtime/logger.ts";
+import { backoffMs, type Backoff } from "../../runtime/retry.ts";
 
 /** The stages of a node. Each ends when `signal` aborts. */
 export interface Stages {
