@@ -1,11 +1,11 @@
 import { decodeAll, DecodeError, type Reader } from "../codec/reader.ts";
 import { Writer } from "../codec/writer.ts";
-import { PROOF_LENGTH_MAX } from "../crypto/merkle.ts";
 import { hashBytes, hashFromBytes } from "../crypto/hash.ts";
-import * as Header from "../protocol/Header.ts";
-import * as NamespaceTable from "../protocol/NamespaceTable.ts";
+import { PROOF_LENGTH_MAX } from "../crypto/merkle.ts";
 import type { NamespaceBlock } from "../lightclient/confirmation.ts";
 import type { NamespaceAbsence, NamespaceRow } from "../lightclient/proofs.ts";
+import * as Header from "../protocol/Header.ts";
+import * as NamespaceTable from "../protocol/NamespaceTable.ts";
 
 /**
  * A block with a proof that it contains no transactions for a namespace. Rollups read many of these, so they have a

@@ -4,8 +4,8 @@ import { fromHex, isHex, toHex } from "../codec/hex.ts";
 import { SIGNATURE_BYTES } from "../crypto/bls.ts";
 import { PAYLOAD_BYTES_LIMIT } from "../protocol/ClusterConfig.ts";
 import { bitmapBytes, SEATS_MAX } from "../protocol/Committee.ts";
-import * as Wire from "./wire.ts";
 import * as Scalar from "./scalars.ts";
+import * as Wire from "./wire.ts";
 
 /**
  * JSON schemas for API data that needs no proof, such as requests, pages and status. See `wire.ts` for the rest.

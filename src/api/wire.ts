@@ -3,10 +3,10 @@ import * as z from "zod";
 import { fromHex, isHex, toHex } from "../codec/hex.ts";
 import { PUBLIC_KEY_BYTES, SIGNATURE_BYTES } from "../crypto/bls.ts";
 import { PROOF_LENGTH_MAX } from "../crypto/merkle.ts";
+import type { NamespaceBlock } from "../lightclient/confirmation.ts";
 import { PAYLOAD_BYTES_LIMIT } from "../protocol/ClusterConfig.ts";
 import { bitmapBytes, SEATS_MAX } from "../protocol/Committee.ts";
 import * as AbsentBlock from "./absentBlock.ts";
-import type { NamespaceBlock } from "../lightclient/confirmation.ts";
 import * as Scalar from "./scalars.ts";
 
 /**
@@ -149,3 +149,6 @@ export const namespaceRange = z.object({
 });
 
 export const historyProof = z.object({ header, size: Scalar.height, path });
+
+/** The route for requests from other nodes. Its bodies are binary, so it is not in the route table. */
+export const QUESTIONS_PATH = "/v1/questions";

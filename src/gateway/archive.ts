@@ -1,10 +1,10 @@
+import type { BlockSummary, Extent, FinalizationQuery } from "../api/history.ts";
 import type { FinalizationAt } from "../chain/chainStore.ts";
 import type { EvidenceAt } from "../chain/evidenceStore.ts";
 import * as Records from "../chain/records.ts";
 import { equalBytes } from "../codec/hex.ts";
 import { hashBytes, hashFromBytes, type Hash } from "../crypto/hash.ts";
 import * as HistoryTree from "../lightclient/historyTree.ts";
-import type { BlockSummary, Extent, FinalizationQuery } from "../api/history.ts";
 import type * as Certificate from "../protocol/Certificate.ts";
 import type * as Committee from "../protocol/Committee.ts";
 import * as Header from "../protocol/Header.ts";

@@ -1,14 +1,14 @@
 import type { Duplex } from "node:stream";
 
+import type { SubmitOutcome } from "../api/submission.ts";
 import type { FinalBlock } from "../chain/records.ts";
 import { structured } from "../codec/structured.ts";
-import type { SubmitOutcome } from "../api/submission.ts";
 import type { Committee } from "../protocol/Committee.ts";
 import type { CommitteeId, Height } from "../protocol/scalars.ts";
 import type { Transaction } from "../protocol/Transaction.ts";
 import { FrameError, readFrames, writeFrame } from "../runtime/frames.ts";
-import type { GatewayHost, GatewaySettings, NodeUpdate } from "./link.ts";
 import { decodeRequest, encodeRequest, REQUEST_OVERHEAD_BYTES, type ChannelRequest } from "./channelRequest.ts";
+import type { GatewayHost, GatewaySettings, NodeUpdate } from "./link.ts";
 
 /**
  * The channel between a node and its gateway. Only the gateway sends requests, so the number of requests in flight

@@ -1,6 +1,6 @@
+import type { Health, HealthProblem, NodeStatus } from "../api/health.ts";
 import { readPayload, type PayloadReader } from "../chain/payloadFiles.ts";
 import type { FinalBlock } from "../chain/records.ts";
-import type { Health, HealthProblem, NodeStatus } from "../api/health.ts";
 import type { Hash } from "../crypto/hash.ts";
 import type { BlockLimits } from "../protocol/ClusterConfig.ts";
 import * as Header from "../protocol/Header.ts";

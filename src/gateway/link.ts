@@ -1,8 +1,8 @@
-import type { FinalBlock } from "../chain/records.ts";
-import type { EvidenceAt } from "../chain/evidenceStore.ts";
 import type { GatewayQueries } from "../api/gatewayQueries.ts";
 import type { Health, NodeStatus } from "../api/health.ts";
 import type { SubmitOutcome } from "../api/submission.ts";
+import type { EvidenceAt } from "../chain/evidenceStore.ts";
+import type { FinalBlock } from "../chain/records.ts";
 import type { Hash } from "../crypto/hash.ts";
 import type * as Certificate from "../protocol/Certificate.ts";
 import type { ClusterConfig } from "../protocol/ClusterConfig.ts";
@@ -11,7 +11,7 @@ import type { Contents } from "../protocol/Payload.ts";
 import type { CommitteeId, Height } from "../protocol/scalars.ts";
 import type { Transaction } from "../protocol/Transaction.ts";
 import type { LogLevel } from "../runtime/logger.ts";
-import type { PublicNetwork } from "./http/handlers.ts";
+import type { PublicNetwork } from "./http/routes/handlers.ts";
 
 /** Everything that is new since the gateway's last request. */
 export interface NodeUpdate {

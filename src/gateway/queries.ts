@@ -1,9 +1,9 @@
-import { readPayload } from "../chain/payloadFiles.ts";
-import type { FinalBlock } from "../chain/records.ts";
-import type { FinalizedHeader } from "../lightclient/finalizedHeader.ts";
 import type { GatewayQueries } from "../api/gatewayQueries.ts";
 import type { FinalizationQuery, FinalizedBlock } from "../api/history.ts";
 import type { SubmitOutcome, TransactionPlace } from "../api/submission.ts";
+import { readPayload } from "../chain/payloadFiles.ts";
+import type { FinalBlock } from "../chain/records.ts";
+import type { FinalizedHeader } from "../lightclient/finalizedHeader.ts";
 import * as Certificate from "../protocol/Certificate.ts";
 import * as Header from "../protocol/Header.ts";
 import type { Payload } from "../protocol/Payload.ts";
@@ -11,8 +11,8 @@ import type { Height } from "../protocol/scalars.ts";
 import * as Transaction from "../protocol/Transaction.ts";
 import { assert, expectPresent } from "../runtime/assert.ts";
 import { keepNewest } from "../runtime/keepNewest.ts";
-import { participationOf } from "./participation.ts";
 import { decodePayload, type Follower, type FollowerPorts } from "./follower.ts";
+import { participationOf } from "./participation.ts";
 
 /** The maximum number of transactions tracked as pending. */
 export const PENDING_MAX = 65_536;

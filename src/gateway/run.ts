@@ -1,8 +1,11 @@
 import type { Duplex } from "node:stream";
 
-import { sleep, systemClock } from "../runtime/clock.ts";
+import { exitNow } from "../program/exit.ts";
+import { ignoreSignals, STOP_SIGNALS } from "../program/signals.ts";
+import { systemClock } from "../runtime/clock.ts";
 import { ConfigError } from "../runtime/configError.ts";
 import { messageOf } from "../runtime/errors.ts";
+import { EXIT_FAILURE } from "../runtime/exitCode.ts";
 import { jsonLogger } from "../runtime/logger.ts";
 import { NodeChannel } from "./channel.ts";
 import { startGateway } from "./gateway.ts";
@@ -14,8 +17,7 @@ const CLOSE_MS = 2_000;
 
 /** Serves until the channel to the node closes. On error, the process exits with status 1 and the node restarts it. */
 export async function runGateway(stream: Duplex): Promise<void> {
-  // A terminal signals the whole process group. Ignore that, because the node controls the gateway's shutdown.
-  for (const signal of ["SIGTERM", "SIGINT"] as const) process.on(signal, () => undefined);
+  ignoreSignals(STOP_SIGNALS);
   const ended = new Promise<void>((resolve) => {
     stream.on("error", () => undefined);
     stream.on("close", resolve);
@@ -28,27 +30,33 @@ export async function runGateway(stream: Duplex): Promise<void> {
     failing ??= (async () => {
       const reason = cleanUpAfter(error, settings);
       logger.error("the gateway failed", { reason, error });
-      await Promise.race([node.failed(reason, isDamage(error)), sleep(systemClock, CLOSE_MS)]);
-      process.exit(1);
+      exitAfter(CLOSE_MS, EXIT_FAILURE);
+      // A node that has gone cannot be told.
+      await node.failed(reason, isDamage(error)).catch(() => undefined);
+      exitNow(EXIT_FAILURE);
     })();
     return failing;
   };
   const onFatal = (error: Error): void => void fail(error);
   process.on("uncaughtException", onFatal);
-  const serve = async (): Promise<void> => {
-    try {
-      const gateway = await startGateway(settings, { clock: systemClock, logger, node, onFatal });
-      logger.info("serving", { url: gateway.url, pid: process.pid });
-      await node.listening(gateway.url);
-      await ended;
-      await Promise.race([gateway.close(), sleep(systemClock, CLOSE_MS)]);
-    } catch (error) {
-      await (error instanceof ConfigError ? node.notListening(error.problems.join("; ")) : fail(error));
-    }
-  };
   // The node may exit before the gateway has started serving.
-  await Promise.race([serve(), ended.then(() => sleep(systemClock, 2 * CLOSE_MS))]);
-  process.exit();
+  void ended.then(() => exitAfter(2 * CLOSE_MS));
+  try {
+    const gateway = await startGateway(settings, { clock: systemClock, logger, node, onFatal });
+    logger.info("serving", { url: gateway.url, pid: process.pid });
+    await node.listening(gateway.url);
+    await ended;
+    exitAfter(CLOSE_MS);
+    await gateway.close();
+  } catch (error) {
+    await (error instanceof ConfigError ? node.notListening(error.problems.join("; ")) : fail(error));
+  }
+  exitNow();
+}
+
+/** Keeps a shutdown that hangs from holding on to the port. */
+function exitAfter(ms: number, code?: number): void {
+  systemClock.setTimer(ms, () => exitNow(code));
 }
 
 function isDamage(error: unknown): boolean {

@@ -1,6 +1,6 @@
+import type { BlockSummary } from "../api/history.ts";
 import { decodeAll } from "../codec/reader.ts";
 import { Writer } from "../codec/writer.ts";
-import type { BlockSummary } from "../api/history.ts";
 import type { Contents } from "../protocol/Payload.ts";
 import { NamespaceId } from "../protocol/scalars.ts";
 

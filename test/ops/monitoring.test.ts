@@ -10,7 +10,7 @@ import { z } from "zod";
 
 import { createMetrics } from "../../relayer/metrics/metrics.ts";
 import { createRemoteMetrics } from "../../relayer/metrics/remoteMetrics.ts";
-import { createApiMetrics } from "../../src/gateway/http/metrics.ts";
+import { createApiMetrics } from "../../src/gateway/http/routes/metrics.ts";
 import { measureLag } from "../../src/gateway/lagMetrics.ts";
 import { readRunbook } from "../../src/gateway/runbook.ts";
 import { NODE_PROBLEMS } from "../../src/node/health/problems.ts";

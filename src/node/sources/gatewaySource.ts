@@ -1,8 +1,8 @@
 import * as z from "zod";
 
+import { QUESTIONS_PATH } from "../../api/wire.ts";
 import { decodeAnswer, encodeQuestion } from "../../chain/question.ts";
 import { DecodeError } from "../../codec/reader.ts";
-import { QUESTIONS_PATH } from "../../gateway/http/questions.ts";
 import { readBoundedBytes, readBoundedText } from "../../http/boundedBody.ts";
 import { displayUrl, requestTo, urlBelow, withoutSecrets } from "../../http/httpAddress.ts";
 import { messageBytesMax } from "../../mesh/message.ts";

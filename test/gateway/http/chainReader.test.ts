@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 
-import { createChainReader, TREES_MAX } from "../../../src/gateway/http/chainReader.ts";
+import { createChainReader, TREES_MAX } from "../../../src/gateway/http/routes/chainReader.ts";
 import { NamespaceId } from "../../../src/protocol/scalars.ts";
 import * as Transaction from "../../../src/protocol/Transaction.ts";
 import { Chain, makeCommittee } from "../../support/chain.ts";

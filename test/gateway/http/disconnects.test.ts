@@ -11,7 +11,7 @@ import {
   ArrivingRequests,
   UNSENT_BYTES_MAX,
   UnsentResponses,
-} from "../../../src/gateway/http/load.ts";
+} from "../../../src/gateway/http/limits/transfers.ts";
 import { systemClock } from "../../../src/runtime/clock.ts";
 
 const GET = "GET / HTTP/1.1\r\nHost: a\r\n\r\n";

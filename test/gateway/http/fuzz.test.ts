@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { afterAll, beforeAll, expect, it } from "vitest";
 
 import { problemKinds } from "../../../src/api/problemKinds.ts";
-import { OCTETS, routes } from "../../../src/gateway/http/routes.ts";
+import { OCTETS, routes } from "../../../src/gateway/http/routes/table.ts";
 import { bodyLimit, createApi, type Api } from "../../../src/gateway/http/server.ts";
 import { systemClock } from "../../../src/runtime/clock.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";

@@ -6,16 +6,15 @@ import { afterEach, describe, expect, it } from "vitest";
 import * as z from "zod";
 
 import * as Views from "../../../src/api/views.ts";
+import { PAYLOAD_READERS_MAX, PayloadQueue } from "../../../src/gateway/http/limits/payloadQueue.ts";
 import {
   ARRIVING_BYTES_PER_ADDRESS_MAX,
   ArrivingRequests,
-  PAYLOAD_READERS_MAX,
-  PayloadQueue,
   UNSENT_BYTES_MAX,
   UNSENT_BYTES_PER_ADDRESS_MAX,
   UnsentResponses,
-} from "../../../src/gateway/http/load.ts";
-import { OCTETS } from "../../../src/gateway/http/routes.ts";
+} from "../../../src/gateway/http/limits/transfers.ts";
+import { OCTETS } from "../../../src/gateway/http/routes/table.ts";
 import { createApi, type ApiDependencies } from "../../../src/gateway/http/server.ts";
 import { PIECES_MAX, PIPELINED_MAX } from "../../../src/http/httpParsing.ts";
 import { NamespaceId } from "../../../src/protocol/scalars.ts";

@@ -1,8 +1,7 @@
 import { expect, it } from "vitest";
 
-import { openApiDocument } from "../../../src/gateway/http/openApi.ts";
-import { routes } from "../../../src/gateway/http/routes.ts";
-import { API_VERSION } from "../../../src/gateway/http/server.ts";
+import { API_VERSION, openApiDocument } from "../../../src/gateway/http/routes/openApi.ts";
+import { routes } from "../../../src/gateway/http/routes/table.ts";
 
 it("the OpenAPI document matches its snapshot", async () => {
   const text = `${JSON.stringify(openApiDocument(API_VERSION), null, 2)}\n`;

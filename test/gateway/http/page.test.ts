@@ -1,7 +1,7 @@
 import { afterEach, expect, it } from "vitest";
 
 import * as Views from "../../../src/api/views.ts";
-import type { PublicNetwork } from "../../../src/gateway/http/handlers.ts";
+import type { PublicNetwork } from "../../../src/gateway/http/routes/handlers.ts";
 import { createApi, type Api, type ApiDependencies } from "../../../src/gateway/http/server.ts";
 import { NamespaceId } from "../../../src/protocol/scalars.ts";
 import * as Transaction from "../../../src/protocol/Transaction.ts";

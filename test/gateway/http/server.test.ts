@@ -1,12 +1,12 @@
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
 import type { GatewayQueries } from "../../../src/api/gatewayQueries.ts";
+import { QUESTIONS_PATH } from "../../../src/api/wire.ts";
 import { encodeQuestion } from "../../../src/chain/question.ts";
 import { toHex } from "../../../src/codec/hex.ts";
 import { keccakHash } from "../../../src/crypto/hash.ts";
-import { RANGE_BYTES_MAX } from "../../../src/gateway/http/handlers.ts";
-import { QUESTIONS_PATH } from "../../../src/gateway/http/questions.ts";
-import { OCTETS } from "../../../src/gateway/http/routes.ts";
+import { RANGE_BYTES_MAX } from "../../../src/gateway/http/routes/handlers.ts";
+import { OCTETS } from "../../../src/gateway/http/routes/table.ts";
 import { createApi, type Api, type ApiDependencies } from "../../../src/gateway/http/server.ts";
 import type * as Evidence from "../../../src/protocol/Evidence.ts";
 import * as Payload from "../../../src/protocol/Payload.ts";

@@ -5,8 +5,8 @@ import WebSocket from "ws";
 import * as z from "zod";
 
 import * as Views from "../../../src/api/views.ts";
+import { CLOSE_INTERNAL, CLOSE_PRUNED, serveSubscriber, type Socket } from "../../../src/gateway/http/routes/stream.ts";
 import { createApi, type Api, type ApiDependencies } from "../../../src/gateway/http/server.ts";
-import { CLOSE_INTERNAL, CLOSE_PRUNED, serveSubscriber, type Socket } from "../../../src/gateway/http/stream.ts";
 import { Height } from "../../../src/protocol/scalars.ts";
 import { systemClock } from "../../../src/runtime/clock.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";

@@ -1,18 +1,19 @@
 import { setImmediate } from "node:timers/promises";
 
-import { afterEach, expect, it, vi } from "vitest";
+import { expect, it } from "vitest";
 
-import { Lessees, PREFERRED_MS } from "../../../src/gateway/http/lessees.ts";
-import { DELAY_MS_MAX, PREFERRED_QUEUED, QUANTUM_MS, QUEUED_MAX, Turns } from "../../../src/gateway/http/turns.ts";
-
-afterEach(() => {
-  vi.restoreAllMocks();
-});
+import { Lessees, PREFERRED_MS } from "../../../src/gateway/http/limits/lessees.ts";
+import {
+  DELAY_MS_MAX,
+  PREFERRED_QUEUED,
+  QUANTUM_MS,
+  QUEUED_MAX,
+  Turns,
+} from "../../../src/gateway/http/limits/turns.ts";
 
 it("API-15: an address pays for the time that its handlers use, even after they have returned a promise", async () => {
   let nowMs = 0;
-  vi.spyOn(performance, "now").mockImplementation(() => nowMs);
-  const turns = new Turns(() => false);
+  const turns = new Turns({ monotonicMs: () => nowMs }, () => false);
   const order: string[] = [];
   const handle = async (address: string, ms: number): Promise<void> => {
     order.push(address);
@@ -27,9 +28,9 @@ it("API-15: an address pays for the time that its handlers use, even after they 
 /** Every request that `queue` adds takes a whole quantum. */
 function setUp() {
   const time = { nowMs: 0 };
-  vi.spyOn(performance, "now").mockImplementation(() => time.nowMs);
-  const lessees = new Lessees();
-  const turns = new Turns(lessees.isPreferred);
+  const clock = { monotonicMs: () => time.nowMs };
+  const lessees = new Lessees(clock);
+  const turns = new Turns(clock, lessees.isPreferred);
   const order: string[] = [];
   const queue = (address: string, count: number, bodyBytes = 0): void => {
     for (let i = 0; i < count; i++) {
@@ -77,7 +78,7 @@ it("API-15: an address whose requests are late may not upload more, but others m
 });
 
 it("API-15: one address can fill half of the queue, and a new address is always admitted", () => {
-  const turns = new Turns(() => false);
+  const turns = new Turns({ monotonicMs: () => 0 }, () => false);
   const fill = (address: string): number => {
     for (let taken = 0; ; taken++) {
       try {

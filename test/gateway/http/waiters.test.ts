@@ -2,15 +2,15 @@ import { afterEach, describe, expect, it } from "vitest";
 
 import type { GatewayQueries } from "../../../src/api/gatewayQueries.ts";
 import * as Views from "../../../src/api/views.ts";
-import { TREES_MAX } from "../../../src/gateway/http/chainReader.ts";
-import { OCTETS } from "../../../src/gateway/http/routes.ts";
-import { createApi } from "../../../src/gateway/http/server.ts";
+import { TREES_MAX } from "../../../src/gateway/http/routes/chainReader.ts";
+import { OCTETS } from "../../../src/gateway/http/routes/table.ts";
 import {
-  createWaiters,
+  Waiters,
   WAITER_BYTES,
   WAITING_BYTES_MAX,
   WAITING_BYTES_PER_ADDRESS_MAX,
-} from "../../../src/gateway/http/waiters.ts";
+} from "../../../src/gateway/http/routes/waiters.ts";
+import { createApi } from "../../../src/gateway/http/server.ts";
 import * as Confirmation from "../../../src/lightclient/confirmation.ts";
 import { NamespaceId } from "../../../src/protocol/scalars.ts";
 import * as Transaction from "../../../src/protocol/Transaction.ts";
@@ -122,7 +122,7 @@ it("a client can wait for a transaction that has not been submitted yet", async 
 describe("clients that wait for their transaction", () => {
   it("are limited per address and in total, and free their slot on leaving", async () => {
     const node = memoryNode(new Chain([makeCommittee(1)]));
-    const waiters = createWaiters(node.queries, manualClock(), () => false);
+    const waiters = new Waiters(node.queries, manualClock(), () => false);
     const wait = (address: string, bytes: number) => {
       let leave: () => void = () => undefined;
       const place = waiters.finality({ ...awaited, bytes }, { address, onLeave: (listener) => (leave = listener) });
@@ -152,7 +152,7 @@ describe("clients that wait for their transaction", () => {
 
   it("learn of a transaction that is already final, even if there is no room to wait", async () => {
     const node = memoryNode(new Chain([makeCommittee(1)]));
-    const waiters = createWaiters(node.queries, manualClock(), () => false);
+    const waiters = new Waiters(node.queries, manualClock(), () => false);
     const caller = { address: "a", onLeave: () => undefined };
     await node.queries.submit(transaction);
     await node.finalize();
@@ -170,7 +170,7 @@ describe("clients that wait for their transaction", () => {
       if (asked === 1) await node.finalize();
       return found;
     };
-    const waiters = createWaiters({ ...node.queries, transaction: place }, manualClock(), () => false);
+    const waiters = new Waiters({ ...node.queries, transaction: place }, manualClock(), () => false);
     const caller = { address: "a", onLeave: () => undefined };
     expect(await waiters.finality(awaited, caller)).toMatchObject({ height: 1n });
   });

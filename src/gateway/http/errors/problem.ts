@@ -1,10 +1,13 @@
-import { problemKinds, type ProblemCode } from "../../api/problemKinds.ts";
-import type { Problem } from "../../api/views.ts";
+import { problemKinds, type ProblemCode } from "../../../api/problemKinds.ts";
+import type { Problem } from "../../../api/views.ts";
 
 /**
  * Errors are returned as RFC 9457 problem details (`application/problem+json`). `code` is machine-readable, `title` and
  * `detail` are human-readable, and `values` contains the offending values.
  */
+
+/** How long a client should wait if the gateway cannot tell when it will have room. */
+export const RETRY_AFTER_MS = 1_000;
 
 export type ProblemValue = string | number | boolean | null | ProblemValue[] | ProblemValues;
 export interface ProblemValues {

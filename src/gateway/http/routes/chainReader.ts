@@ -1,18 +1,18 @@
-import type { Anchor } from "../../api/views.ts";
-import { hashBytes, hashFromBytes, type Hash } from "../../crypto/hash.ts";
-import * as Merkle from "../../crypto/merkle.ts";
-import type { ConfirmedBlock, InclusionProof, NamespaceBlock } from "../../lightclient/confirmation.ts";
-import type { FinalizedHeader } from "../../lightclient/finalizedHeader.ts";
-import * as Proofs from "../../lightclient/proofs.ts";
-import type * as Header from "../../protocol/Header.ts";
-import * as NamespaceTable from "../../protocol/NamespaceTable.ts";
-import * as Payload from "../../protocol/Payload.ts";
-import type { Height, NamespaceId } from "../../protocol/scalars.ts";
-import { assert, expectPresent } from "../../runtime/assert.ts";
-import { keepNewest } from "../../runtime/keepNewest.ts";
-import { ProblemError } from "./problem.ts";
-import type { GatewayQueries } from "../../api/gatewayQueries.ts";
-import type { FinalizedBlock } from "../../api/history.ts";
+import type { GatewayQueries } from "../../../api/gatewayQueries.ts";
+import type { FinalizedBlock } from "../../../api/history.ts";
+import type { Anchor } from "../../../api/views.ts";
+import { hashBytes, hashFromBytes, type Hash } from "../../../crypto/hash.ts";
+import * as Merkle from "../../../crypto/merkle.ts";
+import type { ConfirmedBlock, InclusionProof, NamespaceBlock } from "../../../lightclient/confirmation.ts";
+import type { FinalizedHeader } from "../../../lightclient/finalizedHeader.ts";
+import * as Proofs from "../../../lightclient/proofs.ts";
+import type * as Header from "../../../protocol/Header.ts";
+import * as NamespaceTable from "../../../protocol/NamespaceTable.ts";
+import * as Payload from "../../../protocol/Payload.ts";
+import type { Height, NamespaceId } from "../../../protocol/scalars.ts";
+import { assert, expectPresent } from "../../../runtime/assert.ts";
+import { keepNewest } from "../../../runtime/keepNewest.ts";
+import { ProblemError } from "../errors/problem.ts";
 
 /** The maximum number of blocks whose Merkle trees are cached. */
 export const TREES_MAX = 16;

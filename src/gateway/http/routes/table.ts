@@ -1,10 +1,10 @@
 import * as z from "zod";
 
-import * as Wire from "../../api/wire.ts";
-import * as Scalar from "../../api/scalars.ts";
-import * as Views from "../../api/views.ts";
-import * as Payload from "../../protocol/Payload.ts";
-import type { Caller } from "./waiters.ts";
+import * as Scalar from "../../../api/scalars.ts";
+import * as Views from "../../../api/views.ts";
+import * as Wire from "../../../api/wire.ts";
+import * as Payload from "../../../protocol/Payload.ts";
+import type { Caller } from "../limits/clientLimits.ts";
 
 export const OCTETS = "application/octet-stream";
 

@@ -1,14 +1,17 @@
 import { STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
 
-import type { FastifyError, FastifyReply } from "fastify";
+import type { FastifyError, FastifyInstance, FastifyReply } from "fastify";
 
-import { problemKinds } from "../../api/problemKinds.ts";
-import { PROBLEM_MEDIA_TYPE, sendProblemDetails } from "../../http/problemDetails.ts";
-import type { Clock } from "../../runtime/clock.ts";
-import type { Logger } from "../../runtime/logger.ts";
+import { problemKinds } from "../../../api/problemKinds.ts";
+import { PROBLEM_MEDIA_TYPE, sendProblemDetails } from "../../../http/problemDetails.ts";
+import type { Clock } from "../../../runtime/clock.ts";
+import { codeOf } from "../../../runtime/errors.ts";
+import type { Logger } from "../../../runtime/logger.ts";
 import { ProblemError, toProblem } from "./problem.ts";
 
+/** The longest segment of a path, and the most of a path that an error quotes. */
+export const URL_PART_LENGTH_MAX = 80;
 /** How long a client has to read the reason why its connection is closed. */
 const LINGER_MS = 1_000;
 
@@ -27,11 +30,21 @@ const KNOWN: Readonly<Record<string, ConstructorParameters<typeof ProblemError>>
   HPE_HEADER_OVERFLOW: ["headers-too-large", "the request headers are too large"],
 };
 
+/** Answers every error, and every unknown route, with a problem. */
+export function addFailures(app: FastifyInstance, logger: Logger): void {
+  app.setErrorHandler((error, _request, reply) => {
+    sendProblem(reply, asProblem(error, logger));
+  });
+  app.setNotFoundHandler((request, reply) => {
+    const values = { method: request.method, path: request.url.slice(0, URL_PART_LENGTH_MAX) };
+    sendProblem(reply, new ProblemError("unknown-route", "see /openapi.json for the available routes", values));
+  });
+}
+
 /** Converts any error to a problem. Server-side errors are logged and reported as `internal`. */
 export function asProblem(error: unknown, logger: Logger): ProblemError {
   if (error instanceof ProblemError) return error;
-  const code = error instanceof Error && "code" in error ? String(error.code) : "";
-  const known = KNOWN[code];
+  const known = KNOWN[codeOf(error) ?? ""];
   if (known !== undefined) return new ProblemError(...known);
   if (error instanceof SyntaxError) return new ProblemError("malformed-request", "the body is not JSON");
   if (isClientFault(error)) return new ProblemError("malformed-request", error.message);
@@ -51,11 +64,11 @@ export function sendProblem(reply: FastifyReply, error: ProblemError): void {
 
 /** Responds to a request that is not valid HTTP, and closes the connection. */
 export function refuseSocket(error: Error, socket: Socket, clock: Clock): void {
-  if (!socket.writable || ("code" in error && error.code === "ECONNRESET")) {
+  const code = codeOf(error) ?? "";
+  if (!socket.writable || code === "ECONNRESET") {
     socket.destroy();
     return;
   }
-  const code = "code" in error ? String(error.code) : "";
   const problem = new ProblemError(...(KNOWN[code] ?? ["malformed-request", "the request is not valid HTTP"]));
   const { status } = problemKinds[problem.code];
   const body = JSON.stringify(toProblem(problem));

@@ -1,10 +1,9 @@
 import * as z from "zod";
 
-import { assert } from "../../runtime/assert.ts";
-import { ProblemError, type ProblemValue } from "./problem.ts";
-import type { Handlers, Route } from "./routes.ts";
-import { routes } from "./routes.ts";
-import type { Caller } from "./waiters.ts";
+import { assert } from "../../../runtime/assert.ts";
+import { ProblemError, type ProblemValue } from "../errors/problem.ts";
+import type { Caller } from "../limits/clientLimits.ts";
+import { routes, type Handlers, type Route } from "./table.ts";
 
 /** An HTTP request before validation. */
 export interface RawRequest {

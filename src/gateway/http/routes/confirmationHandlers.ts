@@ -1,8 +1,8 @@
-import { expectPresent } from "../../runtime/assert.ts";
+import type { GatewayQueries } from "../../../api/gatewayQueries.ts";
+import { expectPresent } from "../../../runtime/assert.ts";
+import { ProblemError } from "../errors/problem.ts";
 import type { ChainReader } from "./chainReader.ts";
-import { ProblemError } from "./problem.ts";
-import type { GatewayQueries } from "../../api/gatewayQueries.ts";
-import type { Handlers } from "./routes.ts";
+import type { Handlers } from "./table.ts";
 import type { Waiters } from "./waiters.ts";
 
 /** Roughly one block interval. */

@@ -1,8 +1,11 @@
 import * as z from "zod";
 
-import * as Views from "../../api/views.ts";
-import { PROBLEM_MEDIA_TYPE } from "../../http/problemDetails.ts";
-import { OCTETS, routes, STREAM_PATH, type Route } from "./routes.ts";
+import * as Views from "../../../api/views.ts";
+import { PROBLEM_MEDIA_TYPE } from "../../../http/problemDetails.ts";
+import { OCTETS, routes, STREAM_PATH, type Route } from "./table.ts";
+
+/** Version of the HTTP interface: the major number is the `v1` of the paths. */
+export const API_VERSION = "1.0.0";
 
 type Json = Readonly<Record<string, unknown>>;
 

@@ -1,13 +1,13 @@
-import type { Hash } from "../../crypto/hash.ts";
-import type { BlockLimits } from "../../protocol/ClusterConfig.ts";
-import type { NamespaceId } from "../../protocol/scalars.ts";
-import * as Transaction from "../../protocol/Transaction.ts";
-import { unreachable } from "../../runtime/assert.ts";
+import type { GatewayQueries } from "../../../api/gatewayQueries.ts";
+import type { SubmitOutcome } from "../../../api/submission.ts";
+import type { Hash } from "../../../crypto/hash.ts";
+import type { BlockLimits } from "../../../protocol/ClusterConfig.ts";
+import type { NamespaceId } from "../../../protocol/scalars.ts";
+import * as Transaction from "../../../protocol/Transaction.ts";
+import { unreachable } from "../../../runtime/assert.ts";
+import { ProblemError } from "../errors/problem.ts";
 import { TREES_MAX, type ChainReader } from "./chainReader.ts";
-import { ProblemError } from "./problem.ts";
-import type { GatewayQueries } from "../../api/gatewayQueries.ts";
-import type { SubmitOutcome } from "../../api/submission.ts";
-import type { Handlers } from "./routes.ts";
+import type { Handlers } from "./table.ts";
 import type { Waiters } from "./waiters.ts";
 
 type SubmitHandlers = Pick<Handlers, "submitTransaction">;

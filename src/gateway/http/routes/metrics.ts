@@ -1,4 +1,5 @@
 import { Counter, Gauge, Histogram, type Registry } from "@prometheus-io/client";
+import type { FastifyInstance } from "fastify";
 
 /** Histogram buckets for response times, in seconds. */
 const SECONDS_BUCKETS = [0.001, 0.005, 0.02, 0.1, 0.5, 2, 10];
@@ -47,4 +48,10 @@ export function createApiMetrics(registry: Registry): ApiMetrics {
       blocks.inc();
     },
   };
+}
+
+export function measureRequests(app: FastifyInstance, metrics: ApiMetrics): void {
+  app.addHook("onResponse", async (request, reply) => {
+    metrics.answered(request.routeOptions.url ?? "none", reply.statusCode, reply.elapsedTime / 1_000);
+  });
 }

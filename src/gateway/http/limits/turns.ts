@@ -1,5 +1,6 @@
-import type { IsPreferred } from "../../http/quota.ts";
-import { ProblemError } from "./problem.ts";
+import type { IsPreferred } from "../../../http/quota.ts";
+import type { Clock } from "../../../runtime/clock.ts";
+import { ProblemError, RETRY_AFTER_MS } from "../errors/problem.ts";
 
 /** An address may queue only as many requests as there are free slots, but it may always queue one. */
 export const QUEUED_MAX = 4_096;
@@ -15,7 +16,6 @@ const BODY_BYTES_PER_MS = 50_000;
 export const DELAY_MS_MAX = 200;
 /** A preferred address may always queue this many requests. */
 export const PREFERRED_QUEUED = 16;
-const RETRY_MS = 1_000;
 
 interface Request {
   readonly bodyBytes: number;
@@ -35,6 +35,7 @@ interface Queue {
  * uses a lease waits for neither (API-16). The three kinds take turns, so none can starve the others.
  */
 export class Turns {
+  readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #isPreferred: IsPreferred;
   readonly #preferred = new Map<string, Queue>();
   readonly #new = new Map<string, Queue>();
@@ -43,7 +44,8 @@ export class Turns {
   #arrivals = 0;
   #isScheduled = false;
 
-  constructor(isPreferred: IsPreferred) {
+  constructor(clock: Pick<Clock, "monotonicMs">, isPreferred: IsPreferred) {
+    this.#clock = clock;
     this.#isPreferred = isPreferred;
   }
 
@@ -53,17 +55,22 @@ export class Turns {
    */
   take(address: string, bodyBytes: number, start: () => void): void {
     this.#arrivals += 1;
-    const queuedAtMs = performance.now();
+    const queuedAtMs = this.#clock.monotonicMs();
     const isPreferred = this.#isPreferred(address);
     const line = [this.#preferred, this.#backlogged].find((each) => each.has(address)) ?? this.#new;
     const queue = line.get(address) ?? { requests: [], creditMs: 0 };
     const waiting = queue.requests.length;
     if (waiting >= Math.max(isPreferred ? PREFERRED_QUEUED : 1, QUEUED_MAX - this.#count)) {
-      throw new ProblemError("rate-limited", "too many requests are queued", { waiting }, RETRY_MS);
+      throw new ProblemError("rate-limited", "too many requests are queued", { waiting }, RETRY_AFTER_MS);
     }
     // The node cannot see this queue, so it would keep accepting transactions that are already late.
     if (bodyBytes > 0 && queuedAtMs - (queue.requests[0]?.queuedAtMs ?? queuedAtMs) > DELAY_MS_MAX) {
-      throw new ProblemError("overloaded", "the gateway is behind with your earlier requests", { waiting }, RETRY_MS);
+      throw new ProblemError(
+        "overloaded",
+        "the gateway is behind with your earlier requests",
+        { waiting },
+        RETRY_AFTER_MS,
+      );
     }
     queue.requests.push({ bodyBytes, queuedAtMs, start });
     const next = isPreferred ? this.#preferred : line === this.#preferred ? this.#backlogged : line;
@@ -103,7 +110,7 @@ export class Turns {
       const request = queue.requests.shift();
       if (request === undefined) break;
       this.#count -= 1;
-      queue.creditMs -= REQUEST_MS + request.bodyBytes / BODY_BYTES_PER_MS + (await timeOf(request.start));
+      queue.creditMs -= REQUEST_MS + request.bodyBytes / BODY_BYTES_PER_MS + (await timeOf(this.#clock, request.start));
     }
     line.delete(address);
     // An address cannot save up credit, and it is remembered until it has paid its debt.
@@ -113,13 +120,13 @@ export class Turns {
 }
 
 /** Handlers are chains of promises. A tick that a microtask schedules runs only after all microtasks have finished. */
-function timeOf(start: () => void): Promise<number> {
-  const startedMs = performance.now();
+function timeOf(clock: Pick<Clock, "monotonicMs">, start: () => void): Promise<number> {
+  const startedMs = clock.monotonicMs();
   start();
   return new Promise((resolve) => {
     queueMicrotask(() => {
       process.nextTick(() => {
-        resolve(performance.now() - startedMs);
+        resolve(clock.monotonicMs() - startedMs);
       });
     });
   });

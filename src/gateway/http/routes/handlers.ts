@@ -1,18 +1,18 @@
 import type * as z from "zod";
 
-import type { ClusterConfig } from "../../protocol/ClusterConfig.ts";
-import { Epoch, Height } from "../../protocol/scalars.ts";
-import * as Views from "../../api/views.ts";
-import * as Wire from "../../api/wire.ts";
-import type { NamespaceBlock } from "../../lightclient/confirmation.ts";
-import type { FinalizedHeader } from "../../lightclient/finalizedHeader.ts";
+import type { GatewayQueries } from "../../../api/gatewayQueries.ts";
+import type { FinalizationQuery } from "../../../api/history.ts";
+import * as Views from "../../../api/views.ts";
+import * as Wire from "../../../api/wire.ts";
+import type { NamespaceBlock } from "../../../lightclient/confirmation.ts";
+import type { FinalizedHeader } from "../../../lightclient/finalizedHeader.ts";
+import type { ClusterConfig } from "../../../protocol/ClusterConfig.ts";
+import { Epoch, Height } from "../../../protocol/scalars.ts";
+import { ProblemError } from "../errors/problem.ts";
 import { createChainReader, type ChainReader } from "./chainReader.ts";
 import { confirmationHandlers } from "./confirmationHandlers.ts";
-import { ProblemError } from "./problem.ts";
-import type { GatewayQueries } from "../../api/gatewayQueries.ts";
-import type { FinalizationQuery } from "../../api/history.ts";
-import type { Handlers } from "./routes.ts";
 import { submitHandlers } from "./submitHandlers.ts";
+import type { Handlers } from "./table.ts";
 import type { Waiters } from "./waiters.ts";
 
 /** The cost limit for a namespace range, in payload bytes. The first block is always included. */

@@ -1,12 +1,9 @@
 import type { Duplex, Readable, Writable } from "node:stream";
 
-import { Quota } from "../../http/quota.ts";
-import type { Clock } from "../../runtime/clock.ts";
-import type { IsPreferred } from "../../http/quota.ts";
-import { ProblemError } from "./problem.ts";
+import { Quota, type IsPreferred } from "../../../http/quota.ts";
+import type { Clock } from "../../../runtime/clock.ts";
+import { ProblemError, RETRY_AFTER_MS } from "../errors/problem.ts";
 
-/** The maximum number of requests queued to read payloads. */
-export const PAYLOAD_READERS_MAX = 64;
 /** Limits on unsent response bytes, per address and in total. A first response is always allowed. */
 export const UNSENT_BYTES_PER_ADDRESS_MAX = 32 * 1024 * 1024;
 export const UNSENT_BYTES_MAX = 128 * 1024 * 1024;
@@ -14,51 +11,6 @@ export const UNSENT_BYTES_MAX = 128 * 1024 * 1024;
 const SMALL_BYTES = 64 * 1024;
 /** The minimum read rate. A client that falls more than `sendTimeoutMs` behind this rate is disconnected. */
 const BYTES_PER_MS_MIN = 256;
-const RETRY_MS = 1_000;
-
-/**
- * API-9: reads payloads for one request at a time, serving addresses round-robin. An address may queue only as many
- * requests as there are free slots, so a flood from one address leaves half of the slots for others. Preferred
- * addresses have twice as many slots.
- */
-export class PayloadQueue {
-  /** One queue per address, in the order in which they will be served. */
-  readonly #waiting = new Map<string, (() => Promise<void>)[]>();
-  #count = 0;
-  #isBusy = false;
-  readonly #isPreferred: IsPreferred;
-
-  constructor(isPreferred: IsPreferred) {
-    this.#isPreferred = isPreferred;
-  }
-
-  take<T>(address: string, work: () => Promise<T>): Promise<T> {
-    const own = this.#waiting.get(address) ?? [];
-    const slots = this.#isPreferred(address) ? 2 * PAYLOAD_READERS_MAX : PAYLOAD_READERS_MAX;
-    if (own.length >= slots - this.#count) {
-      throw new ProblemError("rate-limited", "too many payload requests are queued", { waiting: own.length }, RETRY_MS);
-    }
-    this.#count += 1;
-    this.#waiting.set(address, own);
-    return new Promise((resolve, reject) => {
-      own.push(() => work().then(resolve, reject));
-      if (!this.#isBusy) void this.#serve();
-    });
-  }
-
-  async #serve(): Promise<void> {
-    this.#isBusy = true;
-    for (const [address, own] of this.#waiting) {
-      this.#waiting.delete(address);
-      const next = own.shift();
-      // This moves the address to the end, where the loop reaches it again.
-      if (own.length > 0) this.#waiting.set(address, own);
-      await next?.();
-      this.#count -= 1;
-    }
-    this.#isBusy = false;
-  }
-}
 
 /** Limits on the bytes of large requests still being received, per address and in total. */
 export const ARRIVING_BYTES_PER_ADDRESS_MAX = 16 * 1024 * 1024;
@@ -79,7 +31,7 @@ export class ArrivingRequests {
     if (length <= SHORT_REQUEST_BYTES) return;
     const release = this.#bytes.take(address, length, () => socket.destroy());
     if (release === undefined)
-      throw new ProblemError("rate-limited", "too many large uploads are in progress", {}, RETRY_MS);
+      throw new ProblemError("rate-limited", "too many large uploads are in progress", {}, RETRY_AFTER_MS);
     whenClosed(request, socket, release);
   }
 }
@@ -118,7 +70,7 @@ export class UnsentResponses {
 }
 
 function unread(): ProblemError {
-  return new ProblemError("rate-limited", "too many responses are still unread", {}, RETRY_MS);
+  return new ProblemError("rate-limited", "too many responses are still unread", {}, RETRY_AFTER_MS);
 }
 
 /**

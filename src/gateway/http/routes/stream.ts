@@ -1,12 +1,18 @@
-import type { Duplex } from "node:stream";
-
+import type { FastifyInstance } from "fastify";
 import * as z from "zod";
 
-import * as Views from "../../api/views.ts";
-import { Height } from "../../protocol/scalars.ts";
-import type { Clock } from "../../runtime/clock.ts";
+import type { GatewayQueries } from "../../../api/gatewayQueries.ts";
+import * as Views from "../../../api/views.ts";
+import { addressGroup } from "../../../http/addressGroup.ts";
+import { Height } from "../../../protocol/scalars.ts";
+import type { Clock } from "../../../runtime/clock.ts";
+import type { Logger } from "../../../runtime/logger.ts";
+import { Notifier } from "../../../runtime/notifier.ts";
+import { ProblemError } from "../errors/problem.ts";
+import type { ClientLimits } from "../limits/clientLimits.ts";
+import { decode } from "./endpoint.ts";
 import type { ApiMetrics } from "./metrics.ts";
-import type { GatewayQueries } from "../../api/gatewayQueries.ts";
+import { STREAM_PATH, streamQuery } from "./table.ts";
 
 /**
  * Streams final blocks. Each block is read only after the previous one has been sent, so a slow subscriber holds just
@@ -32,6 +38,40 @@ export interface StreamContext {
   readonly sendTimeoutMs: number;
 }
 
+export function addStream(
+  app: FastifyInstance,
+  { subscribers, options }: ClientLimits,
+  { queries, clock, metrics, logger }: Omit<StreamContext, "sendTimeoutMs"> & { readonly logger: Logger },
+): void {
+  const context = { queries, clock, metrics, sendTimeoutMs: options.sendTimeoutMs };
+  const notWebSocket = (): ProblemError => new ProblemError("malformed-request", "this route is a WebSocket");
+  subscribers.watchUpgrades(app.server);
+  app.route({
+    method: "GET",
+    url: STREAM_PATH,
+    preValidation: (request, _reply, done) => {
+      decode(streamQuery, request.query, "query");
+      if (!request.ws) throw notWebSocket();
+      subscribers.assertRoom(addressGroup(request.ip));
+      done();
+    },
+    handler: () => {
+      throw notWebSocket();
+    },
+    wsHandler: (socket, request) => {
+      const { from } = decode(streamQuery, request.query, "query");
+      const leave = subscribers.add(addressGroup(request.ip), request.socket, () => socket.terminate());
+      if (leave === undefined) {
+        socket.terminate();
+        return;
+      }
+      serveSubscriber(context, socket, from)
+        .catch((error: unknown) => logger.error("stream failed", { error }))
+        .finally(leave);
+    },
+  });
+}
+
 /** Serves one subscriber until it disconnects. By default, it starts with the next block. Never rejects. */
 export async function serveSubscriber(context: StreamContext, socket: Socket, from: Height | undefined): Promise<void> {
   const closed = new AbortController();
@@ -55,13 +95,20 @@ async function run(
   signal: AbortSignal,
 ): Promise<void> {
   const { queries } = context;
-  const tip = followTip(queries, signal);
+  const newBlock = new Notifier();
+  let tip = Height(0n);
+  const raiseTip = (height: Height): void => {
+    if (height <= tip) return;
+    tip = height;
+    newBlock.notify();
+  };
+  const unsubscribe = queries.subscribe(raiseTip);
   try {
-    tip.raise((await queries.status()).height);
-    let cursor: Height = from ?? Height(tip.height() + 1n);
+    raiseTip((await queries.status()).height);
+    let cursor: Height = from ?? Height(tip + 1n);
     while (!signal.aborted) {
-      if (cursor > tip.height()) {
-        await tip.wait();
+      if (cursor > tip) {
+        await newBlock.wait({ signal });
         continue;
       }
       const message = await readMessage(queries, cursor);
@@ -74,7 +121,7 @@ async function run(
       cursor = Height(cursor + 1n);
     }
   } finally {
-    tip.stop();
+    unsubscribe();
   }
 }
 
@@ -107,57 +154,5 @@ function send(context: StreamContext, socket: Socket, text: string, signal: Abor
     socket.send(text, (error) => {
       finish(error === undefined || error === null);
     });
-  });
-}
-
-interface Tip {
-  height(): Height;
-  raise(height: Height): void;
-  /** Resolves when there is a new block, or when the subscriber has disconnected. */
-  wait(): Promise<void>;
-  stop(): void;
-}
-
-function followTip(queries: GatewayQueries, signal: AbortSignal): Tip {
-  let newest = Height(0n);
-  let wake: (() => void) | undefined;
-  const wakeUp = (): void => {
-    wake?.();
-    wake = undefined;
-  };
-  const raise = (height: Height): void => {
-    if (height <= newest) return;
-    newest = height;
-    wakeUp();
-  };
-  const unsubscribe = queries.subscribe(raise);
-  signal.addEventListener("abort", wakeUp);
-  return {
-    height: () => newest,
-    raise,
-    wait: () =>
-      new Promise((resolve) => {
-        wake = resolve;
-        if (signal.aborted) wakeUp();
-      }),
-    stop: () => {
-      unsubscribe();
-      signal.removeEventListener("abort", wakeUp);
-    },
-  };
-}
-
-/** A subscriber has nothing to send except pings and a close frame. This is the limit for each second. */
-export const SUBSCRIBER_BYTES_MAX = 1_024;
-
-/** API-18: disconnects a subscriber that sends too much, before its frames are parsed. */
-export function limitInput(socket: Duplex, clock: Clock): void {
-  const parsers = socket.listeners("data");
-  let used = { second: 0, bytes: 0 };
-  socket.removeAllListeners("data").on("data", (chunk: Uint8Array) => {
-    const second = Math.floor(clock.monotonicMs() / 1_000);
-    used = { second, bytes: (second === used.second ? used.bytes : 0) + chunk.length };
-    if (used.bytes > SUBSCRIBER_BYTES_MAX) socket.destroy();
-    else for (const parse of parsers) Reflect.apply(parse, socket, [chunk]);
   });
 }
