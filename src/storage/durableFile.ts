@@ -1,5 +1,6 @@
 import { randomUUID } from "node:crypto";
 import * as fs from "node:fs";
+import { rename, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
 import { codeOf } from "../runtime/errors.ts";
@@ -50,6 +51,24 @@ export function writeFileDurably(path: string, data: string | Uint8Array, option
     if (fs.existsSync(temporary)) fs.rmSync(temporary);
   }
   syncFolder(dirname(target));
+}
+
+/**
+ * For a private file that a running service owns and alone writes. A power cut leaves the old file or the new one. Unlike
+ * `writeFileDurably`, it does not block while the disk syncs, and it replaces whatever is at `path`, even a folder.
+ */
+export async function replaceOwnFile(path: string, data: string | Uint8Array): Promise<void> {
+  // The name is fixed, so that crashes cannot pile up leftovers.
+  const temporary = `${path}.new`;
+  await rm(temporary, { recursive: true, force: true });
+  await writeFile(temporary, data, { mode: 0o600, flush: true });
+  try {
+    await rename(temporary, path);
+  } catch (error) {
+    if (codeOf(error) !== "EISDIR") throw error;
+    await rm(path, { recursive: true });
+    await rename(temporary, path);
+  }
 }
 
 /** The user has never heard of the temporary file. */

@@ -5,7 +5,7 @@ import { join } from "node:path";
 
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 
-import { writeFileDurably } from "../../src/storage/durableFile.ts";
+import { replaceOwnFile, writeFileDurably } from "../../src/storage/durableFile.ts";
 
 vi.mock("node:fs", async (original) => {
   const real = await original<typeof fs>();
@@ -62,5 +62,18 @@ describe("writeFileDurably", () => {
     writeFileDurably(file, "text");
     expect(fs.readFileSync(reader, "utf8")).toBe("text");
     fs.closeSync(reader);
+  });
+});
+
+describe("replaceOwnFile", () => {
+  it("replaces a link instead of following it, and clears what a crash left behind", async () => {
+    const other = join(folder, "other");
+    fs.writeFileSync(other, "other");
+    fs.symlinkSync(other, file);
+    fs.writeFileSync(`${file}.new`, "half", { mode: 0o644 });
+    await replaceOwnFile(file, "new");
+    expect([file, other].map((path) => fs.readFileSync(path, "utf8"))).toEqual(["new", "other"]);
+    expect(fs.lstatSync(file).mode & 0o777).toBe(0o600);
+    expect(fs.readdirSync(folder)).toEqual(["file", "other"]);
   });
 });

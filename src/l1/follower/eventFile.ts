@@ -1,8 +1,7 @@
-import { readFile, rename, rm, stat, writeFile } from "node:fs/promises";
+import { readFile, stat } from "node:fs/promises";
 
 import { keccakHash, toHash, type Hash } from "../../crypto/hash.ts";
 import { Height } from "../../protocol/scalars.ts";
-import { codeOf } from "../../runtime/errors.ts";
 import type { AddressBook } from "../deployment/addressBook.ts";
 import { parseLog, type EventLog } from "../rpc/l1Data.ts";
 
@@ -47,23 +46,6 @@ export function encodeEventFile(book: AddressBook, events: EventFile): string {
   const text = `${checksum(book, body)}\n${body}`;
   requireSize(text.length);
   return text;
-}
-
-/**
- * Replaces a node's cache, whatever has taken its place. A power cut leaves the old file or the new one, because L1 may
- * no longer have these events. Unlike `writeFileDurably`, it does not hold up votes while the disk syncs.
- */
-export async function replaceEventFile(file: string, text: string): Promise<void> {
-  const next = `${file}.new`;
-  await rm(next, { recursive: true, force: true });
-  await writeFile(next, text, { mode: 0o600, flush: true });
-  try {
-    await rename(next, file);
-  } catch (error) {
-    if (codeOf(error) !== "EISDIR") throw error;
-    await rm(file, { recursive: true });
-    await rename(next, file);
-  }
 }
 
 function requireSize(bytes: number): void {

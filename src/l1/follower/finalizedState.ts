@@ -2,10 +2,11 @@ import type { Hash } from "../../crypto/hash.ts";
 import type { Lease } from "../../protocol/Lease.ts";
 import type { Height } from "../../protocol/scalars.ts";
 import { codeOf, messageOf } from "../../runtime/errors.ts";
+import { replaceOwnFile } from "../../storage/durableFile.ts";
 import { lightClientAt } from "../contracts.ts";
 import { HISTORY_REMEDY, isHistoryGone, L1HistoryError } from "../rpc/history.ts";
 import type { L1Block } from "../rpc/l1Data.ts";
-import { encodeEventFile, readEventFile, replaceEventFile, type ReadBlock } from "./eventFile.ts";
+import { encodeEventFile, readEventFile, type ReadBlock } from "./eventFile.ts";
 import { leasesFrom } from "./leaseFold.ts";
 import type { LightClientFold } from "./lightClientFold.ts";
 import {
@@ -199,7 +200,7 @@ export class FinalizedState {
     if (cacheFile === undefined || !isNew) return;
     this.#saved = last.number;
     try {
-      await replaceEventFile(cacheFile, encodeEventFile(book, { ...last, logs }));
+      await replaceOwnFile(cacheFile, encodeEventFile(book, { ...last, logs }));
     } catch (error) {
       logger.warn("could not save the events read from L1, so the next start reads them again", {
         file: cacheFile,
