@@ -14,11 +14,13 @@ import { setTimeout as delay } from "node:timers/promises";
 
 import { percentile } from "../../src/localnet/chainWatch.ts";
 import { whole } from "../../src/program/options.ts";
-import { redisServerPath, temporaryFolder } from "../relayer/support/backends.ts";
+import { redisServerPath } from "../relayer/support/backends.ts";
 import { startRedisServer, type RedisServer } from "../relayer/support/redisServer.ts";
-import { createWorld, until, type World } from "../relayer/support/world.ts";
+import { createWorld, type World } from "../relayer/support/world.ts";
 import { commandLine, positive } from "../support/commandLine.ts";
 import { seededRandom } from "../support/seededRandom.ts";
+import { temporaryFolder } from "../support/temporaryFolder.ts";
+import { until } from "../support/until.ts";
 
 interface Options {
   readonly finalizations: number;

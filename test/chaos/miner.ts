@@ -1,6 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 
-import type { Anvil } from "../relayer/support/anvil.ts";
+import { Serial } from "../../src/runtime/serial.ts";
+import type { Anvil } from "../support/anvil.ts";
 
 /** Makes L1's blocks and reorgs, one after the other. */
 export interface Miner {
@@ -15,20 +16,15 @@ export interface Miner {
  */
 export function startMiner(anvil: Anvil, blockMs: number, onError: (error: unknown) => void): Miner {
   let isRunning = true;
-  let tail: Promise<unknown> = Promise.resolve();
-  function inTurn(work: () => Promise<void>): Promise<void> {
-    const result = tail.then(work);
-    tail = result.catch(() => undefined);
-    return result;
-  }
+  const turns = new Serial();
   async function mine(): Promise<void> {
-    while (isRunning) await Promise.all([inTurn(() => anvil.mine()).catch(onError), delay(blockMs)]);
+    while (isRunning) await Promise.all([turns.run(() => anvil.mine()).catch(onError), delay(blockMs)]);
   }
   const headTime = async (): Promise<number> => (await anvil.provider.getBlock("latest"))?.timestamp ?? 0;
   const mining = mine();
   return {
     reorg: (depth) =>
-      inTurn(async () => {
+      turns.run(async () => {
         const before = await headTime();
         await anvil.rpc("anvil_reorg", [depth, []]);
         // A reorg sets anvil's clock back. Once it is two minutes behind, the light client refuses new blocks.

@@ -16,7 +16,8 @@ import { gatewayPid } from "../support/gatewayPid.ts";
 import { seededRandom } from "../support/seededRandom.ts";
 import { faultsOf, readSettledSwaps } from "../support/swapLedger.ts";
 import { HELD_SWAPS, holdSwaps } from "./swap/heldSwaps.ts";
-import { expireCommittee, freezeClient, readLedger, resume, until, type Outage } from "./swap/outage.ts";
+import { expireCommittee, freezeClient, readLedger, resume, type Outage } from "./swap/outage.ts";
+import { eventually } from "./swap/patience.ts";
 
 /** Epochs are short because refunds require a handover. */
 const EPOCH_BLOCKS = 150;
@@ -158,7 +159,7 @@ async function abandonSwap({ network, chains, marketMaker, takers }: Market, sig
   const account = expectPresent(takers[0], "a taker");
   const taker = { client: await network.client(0), marketMaker: marketMaker.url };
   const route = [takerChain(chains[0], account), takerChain(chains[1], account)] as const;
-  await until("the market maker quotes", () => quote(taker, route, 10n ** 18n, signal).then(() => true));
+  await eventually("the market maker quotes", () => quote(taker, route, 10n ** 18n, signal).then(() => true));
 }
 
 interface Attack {
@@ -230,7 +231,10 @@ await withProcesses(VALIDATORS, 60 * minutes + (2 * SETTLE_MS) / 1_000, async (c
   const { freeze, halt, seconds } = await attack(market, chaos, common.signal);
   // This waits until the kills are over, because on a slow machine they let few swaps through.
   const before = await readLedger(market.chains);
-  await until("swaps are released again", async () => (await readLedger(market.chains)).released > before.released);
+  await eventually(
+    "swaps are released again",
+    async () => (await readLedger(market.chains)).released > before.released,
+  );
   isTrading = false;
   for (const taker of takers) {
     await taker.kill();

@@ -1,11 +1,9 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdtempSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { createNativeBls } from "../../src/crypto/blsNative.ts";
 import type { AddressBook } from "../../src/l1/deployment/addressBook.ts";
 import { createL1Client, type L1Client } from "../../src/l1/rpc/l1Client.ts";
-import { startAnvil } from "../../src/localnet/anvil.ts";
 import { deployContracts } from "../../src/localnet/deployment.ts";
 import { devChain, type DevChain } from "../../src/localnet/devChain.ts";
 import { createLayout, writeCluster, type Layout } from "../../src/localnet/layout.ts";
@@ -20,6 +18,9 @@ import { silentLogger } from "../../src/runtime/logger.ts";
 import { systemRandom } from "../../src/runtime/random.ts";
 import { createValidatorKeys, type ValidatorKeys } from "../../src/signer/validatorKeys.ts";
 import { nodeFileSystem } from "../../src/storage/nodeFileSystem.ts";
+import type { Anvil } from "../support/anvil.ts";
+import { startPreparedL1 } from "../support/preparedL1.ts";
+import { temporaryFolder } from "../support/temporaryFolder.ts";
 
 /** A real L1 process with all contracts, mining a block per transaction. */
 export interface DeployedL1 {
@@ -39,16 +40,32 @@ export interface DeployedL1 {
   close(): Promise<void>;
 }
 
-export async function startDeployedL1(): Promise<DeployedL1> {
-  const processes = createProcesses();
-  const layout = createLayout(mkdtempSync(join(tmpdir(), "crema-test-")));
-  const { signal } = new AbortController();
-  await buildContracts(signal);
-  const { url } = await startAnvil(processes, { dataDir: layout.dataDir, chainId: L1_CHAIN_ID });
+/** Deploys the contracts as a local network does. */
+async function prepare({ url }: Anvil): Promise<Pick<DeployedL1, "cluster" | "book">> {
+  await buildContracts(new AbortController().signal);
+  const folder = temporaryFolder();
+  const layout = createLayout(folder.path);
   const cluster = localClusterConfig(systemClock.wallMs(), SHORT_EPOCH_BLOCKS);
   writeCluster(layout, cluster);
   const client = connect(url);
-  const book = await deployContracts(layout, client);
+  try {
+    return { cluster, book: await deployContracts(layout, client) };
+  } finally {
+    client.close();
+    folder.remove();
+  }
+}
+
+export async function startDeployedL1(): Promise<DeployedL1> {
+  const { anvil, facts } = await startPreparedL1({ key: "a local network's contracts", prepare });
+  const { url } = anvil;
+  const { cluster, book } = facts;
+  const processes = createProcesses();
+  const folder = temporaryFolder();
+  const layout = createLayout(folder.path);
+  writeCluster(layout, cluster);
+  writeFileSync(layout.addressBook, JSON.stringify(book));
+  const client = connect(url);
   const stakers = await createStakers(client.provider, book);
   const bls = await createNativeBls();
   return {
@@ -84,7 +101,8 @@ export async function startDeployedL1(): Promise<DeployedL1> {
     close: async () => {
       client.close();
       await processes.stopAll();
-      rmSync(layout.dataDir, { recursive: true, force: true });
+      await anvil.stop();
+      folder.remove();
     },
   };
 }

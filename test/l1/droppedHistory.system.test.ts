@@ -20,10 +20,10 @@ import { highestPenalty } from "../../src/l1/staking/stakeRules.ts";
 import { staking } from "../../src/l1/staking/staking.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 import { Height, l1Committees, l1Provider, lightClientCheckpoints } from "../../src/sdk/index.ts";
-import { CHAIN_ID, FIRST_KEY, startAnvil, type Anvil } from "../relayer/support/anvil.ts";
-import { temporaryFolder } from "../relayer/support/backends.ts";
 import { deploy, settingsOf, type Deployment } from "../relayer/support/deployment.ts";
+import { CHAIN_ID, FIRST_KEY, startAnvil, type Anvil } from "../support/anvil.ts";
 import { runCommand, type Output } from "../support/runCommand.ts";
+import { temporaryFolder } from "../support/temporaryFolder.ts";
 import { startPrunedL1, type PrunedL1, type Pruning } from "./prunedL1.ts";
 
 /** The commands, the page and the SDK behind an endpoint that has dropped old events, blocks or states. */

@@ -4,8 +4,8 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { awaitReceipt } from "../../src/l1/rpc/receipt.ts";
 import { REPEAT_DELAYS_MS } from "../../src/l1/rpc/repeater.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
-import { FIRST_KEY, startAnvil, type Anvil } from "../relayer/support/anvil.ts";
 import { startProxy } from "../relayer/support/proxy.ts";
+import { FIRST_KEY, startAnvil, type Anvil } from "../support/anvil.ts";
 import { connect } from "./deployedL1.ts";
 
 const GWEI = 1_000_000_000n;

@@ -11,9 +11,9 @@ import { FinalizedState, type FinalizedStateOptions } from "../../src/l1/followe
 import type { EventLog } from "../../src/l1/rpc/l1Data.ts";
 import { Height } from "../../src/protocol/scalars.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
-import { startAnvil, type Anvil } from "../relayer/support/anvil.ts";
 import { deploy, type Deployment } from "../relayer/support/deployment.ts";
 import { startProxy, type Proxy } from "../relayer/support/proxy.ts";
+import { startAnvil, type Anvil } from "../support/anvil.ts";
 import { runCommand } from "../support/runCommand.ts";
 import { connect } from "./deployedL1.ts";
 

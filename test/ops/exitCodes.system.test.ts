@@ -9,7 +9,8 @@ import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
 import { EXIT_CONFIG } from "../../src/runtime/exitCode.ts";
-import { provideDatabase, temporaryFolder } from "../relayer/support/backends.ts";
+import { provideDatabase } from "../relayer/support/backends.ts";
+import { temporaryFolder } from "../support/temporaryFolder.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const ADDRESS = `0x${"12".repeat(20)}`;

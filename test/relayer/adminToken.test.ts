@@ -7,11 +7,11 @@ import { readRelayerConfig, type RelayerConfig } from "../../relayer/config.ts";
 import { findAdminToken, readAdminToken, restoreAdminToken } from "../../relayer/http/secrets.ts";
 import { ConfigError } from "../../src/config/configTable.ts";
 import { systemRandom } from "../../src/runtime/random.ts";
-import { temporaryFolder } from "./support/backends.ts";
+import { temporaryFolder, type TemporaryFolder } from "../support/temporaryFolder.ts";
 import { DAMAGE, warningLog } from "./support/damage.ts";
 
 describe("the admin token", () => {
-  let folder: ReturnType<typeof temporaryFolder>;
+  let folder: TemporaryFolder;
   beforeEach(() => (folder = temporaryFolder()));
   afterEach(() => {
     folder.remove();

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
 import { readRelayerConfig } from "../../relayer/config.ts";
-import { temporaryFolder } from "./support/backends.ts";
+import { temporaryFolder, type TemporaryFolder } from "../support/temporaryFolder.ts";
 
 const REQUIRED = {
   CREMA_L1_URLS: "http://127.0.0.1:8545",
@@ -15,7 +15,7 @@ const REQUIRED = {
 };
 
 describe("configuration", () => {
-  let folder: ReturnType<typeof temporaryFolder>;
+  let folder: TemporaryFolder;
   beforeEach(() => (folder = temporaryFolder()));
   afterEach(() => {
     folder.remove();

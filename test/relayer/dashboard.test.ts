@@ -8,6 +8,7 @@ import { standalone, toIntent } from "../../relayer/duties/drafts.ts";
 import { openQueue, queueName, type IntentQueue } from "../../relayer/queue.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
+import { campaignSize } from "../support/campaignSize.ts";
 import { openForTest, presentBackends, type OpenedBackend } from "./support/backends.ts";
 
 const SIGNER = "0x00000000000000000000000000000000000000Aa";
@@ -16,7 +17,9 @@ const intent = toIntent(1n, standalone("advance-7", SIGNER, "0x01", "advance"));
 const PASSWORD = "correct horse battery staple";
 const basic = (password: string): string => `Basic ${Buffer.from(`anyone:${password}`).toString("base64")}`;
 
-describe.each(presentBackends().filter((kind) => kind !== "private-redis"))("the dashboard on %s", (kind) => {
+const all = presentBackends().filter((kind) => kind !== "private-redis");
+
+describe.each(campaignSize({ short: all.slice(0, 1), full: all }))("the dashboard on %s", (kind) => {
   let opened: OpenedBackend;
   let queue: IntentQueue;
   let app: FastifyInstance;

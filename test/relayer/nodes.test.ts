@@ -4,10 +4,12 @@ import type { AddressInfo } from "node:net";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 
 import { createNodes, REPEAT_DELAYS_MS } from "../../relayer/nodes/httpNodes.ts";
+import { systemClock, type Clock } from "../../src/runtime/clock.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
+import { manualClock } from "../support/manualClock.ts";
+import { until } from "../support/until.ts";
 import { saltOf, TestChain } from "./support/chain.ts";
 import { startNodeServer, type NodeServer } from "./support/nodeServer.ts";
-import { until } from "./support/world.ts";
 
 const TIMEOUT_MS = 3_000;
 
@@ -21,34 +23,37 @@ it("SOURCE-1: an unresponsive node delays only one request, and is used again on
     signers: { committee: 1n, secretKeys: [new Uint8Array(32).fill(1)] },
   });
   chain.grow(1);
-  // The certificate is signed lazily, which takes a while.
-  expect(chain.newest()?.certificate).toBeDefined();
+  const lagging = await startNodeServer(chain.branch());
+  chain.grow(1);
   const good = await startNodeServer(chain);
   let isSilent = true;
+  let unanswered = 0;
   // Accepts connections but never responds, as if behind a firewall.
   const other = createServer((request, response) => {
-    if (isSilent) return;
-    void fetch(`${good.url}${request.url ?? ""}`).then(async (answer) => response.end(await answer.text()));
+    if (isSilent) unanswered += 1;
+    else void fetch(`${lagging.url}${request.url ?? ""}`).then(async (answer) => response.end(await answer.text()));
   });
   await new Promise<void>((resolve) => other.listen(0, "127.0.0.1", resolve));
   const address = other.address();
   const port = typeof address === "object" ? address?.port : undefined;
-  const lines: string[] = [];
-  const logger = { ...silentLogger, info: (line: string) => void lines.push(line) };
-  const nodes = createNodes({ urls: [`http://127.0.0.1:${String(port)}`, good.url], timeoutMs: TIMEOUT_MS, logger });
-  expect(await nodes.newest()).toHaveLength(1);
-  const startedAt = performance.now();
+  const clock = manualClock();
+  // The transport waits for the next turn of the event loop with a timer of no length.
+  const setTimer: Clock["setTimer"] = (ms, callback) => (ms === 0 ? systemClock : clock).setTimer(ms, callback);
+  const urls = [`http://127.0.0.1:${String(port)}`, good.url];
+  const nodes = createNodes({ urls, timeoutMs: TIMEOUT_MS, logger: silentLogger, clock: { ...clock, setTimer } });
+  const first = nodes.newest();
+  const timersOfBoth = clock.timers();
+  await until("only the silent node is awaited", () => unanswered === 1 && clock.timers() === timersOfBoth / 2);
+  clock.advance(TIMEOUT_MS);
+  expect(await first).toHaveLength(1);
+  // The clock stands still from here on, so a request that waited for the silent node would never end.
   for (let round = 0; round < 5; round++) expect(await nodes.newest()).toHaveLength(1);
-  expect(performance.now() - startedAt).toBeLessThan(TIMEOUT_MS);
   isSilent = false;
   other.closeAllConnections();
-  await until("it is back", async () => {
-    await nodes.newest();
-    return lines.includes("node is responding again");
-  });
+  await until("both nodes are asked again", async () => (await nodes.newest()).length === 2);
   other.closeAllConnections();
   other.close();
-  await good.close();
+  await Promise.all([good.close(), lagging.close()]);
 });
 
 describe("nodes behind a proxy", () => {

@@ -8,7 +8,7 @@ import { openOutboxFolder } from "../../relayer/outboxFolder.ts";
 import { KeyInUseError, openLevelStore, type LevelStore } from "../../relayer/tx/levelStore.ts";
 import { encodeRecord, recordKey, type IntentRecord } from "../../relayer/tx/records.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
-import { temporaryFolder } from "./support/backends.ts";
+import { temporaryFolder, type TemporaryFolder } from "../support/temporaryFolder.ts";
 import { DAMAGE, warningLog } from "./support/damage.ts";
 
 const RECORD: IntentRecord = {
@@ -27,7 +27,7 @@ const RECORD: IntentRecord = {
 const RECORDS = new Map([[recordKey(RECORD), encodeRecord(RECORD)]]);
 
 describe("OUT-5: the outbox on disk", () => {
-  let dataDir: ReturnType<typeof temporaryFolder>;
+  let dataDir: TemporaryFolder;
   let logger: ReturnType<typeof warningLog>;
   let folder: string;
   const open = (patienceMs = 0): Promise<LevelStore> =>

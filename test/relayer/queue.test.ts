@@ -7,8 +7,8 @@ import { toIntent, standalone } from "../../relayer/duties/drafts.ts";
 import { ZERO_HASH } from "../../src/crypto/hash.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
+import { until } from "../support/until.ts";
 import { openForTest, presentBackends, type OpenedBackend } from "./support/backends.ts";
-import { until } from "./support/world.ts";
 
 const ACCOUNT = "0x00000000000000000000000000000000000000Aa";
 const MINED: IntentStatus = { kind: "mined", nonce: 0, hash: ZERO_HASH, gasUsed: 1n };

@@ -9,7 +9,7 @@ import { PROBE_AGAIN_MS, PROBE_EVERY_MS, Readiness, REPORT_EVERY_MS } from "../.
 import type { Ports } from "../../relayer/assemble.ts";
 import { silentLogger, type LogFields } from "../../src/runtime/logger.ts";
 import { manualClock } from "../support/manualClock.ts";
-import { temporaryFolder } from "./support/backends.ts";
+import { temporaryFolder } from "../support/temporaryFolder.ts";
 
 describe("OPS-6: readiness", () => {
   it("is withheld until every probe has passed, names each cause, and is logged when it changes", async () => {

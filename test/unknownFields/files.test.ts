@@ -30,8 +30,8 @@ import { createValidatorKeys, openValidatorKeys } from "../../src/signer/validat
 import { nodeFileSystem } from "../../src/storage/nodeFileSystem.ts";
 import { header } from "../mesh/everyMessage.ts";
 import { blockId, CHAIN, keyOf, OWNER, read, settingsEntry, settingsOf } from "../opstack/chain/namespace.ts";
-import { CHAIN_ID, FIRST_KEY, startAnvil } from "../relayer/support/anvil.ts";
 import { settingsOf as deploymentSettingsOf } from "../relayer/support/deployment.ts";
+import { CHAIN_ID, FIRST_KEY, startAnvil } from "../support/anvil.ts";
 import { createMemoryStore } from "../support/memoryStore.ts";
 import { ADDED, extended, extendedText } from "./extended.ts";
 

@@ -8,7 +8,8 @@ import { sleep, systemClock } from "../../../src/runtime/clock.ts";
 import { systemRandom } from "../../../src/runtime/random.ts";
 import { addressOf, SWAPS_ABI, type Swap, type SwapLeg } from "../../../src/sdk/swaps/contract.ts";
 import { legState } from "../../../src/sdk/swaps/taker.ts";
-import { INCLUSION_MS, until } from "./outage.ts";
+import { INCLUSION_MS } from "./outage.ts";
+import { eventually } from "./patience.ts";
 
 /** The number of swaps that `holdSwaps` locks. */
 export const HELD_SWAPS = 2;
@@ -27,7 +28,7 @@ export async function holdSwaps(
   const [published, withheld] = [systemRandom.bytes(32), systemRandom.bytes(32)];
   let height = Height(0n);
   // Publishing first ensures that the secret is within the window, however long the locks take.
-  await until("the secret is final", async () => {
+  await eventually("the secret is final", async () => {
     ({ height } = (await client.submit(HandoverIndex.LISTED, published, { signal })).confirmation.header);
     return true;
   });
@@ -45,7 +46,7 @@ export async function holdSwaps(
       await finish(taker, route, swap, () => undefined, signal);
       const expected = index === 0 ? "released" : "refunded";
       for (const leg of [0, 1] as const) {
-        await until(`a held leg is ${expected}`, async () => (await legState(route[leg], swap, leg)) === expected);
+        await eventually(`a held leg is ${expected}`, async () => (await legState(route[leg], swap, leg)) === expected);
       }
     }
   };
@@ -59,7 +60,7 @@ function legOn({ chainId, escrow, account, token }: TakerChain): SwapLeg {
 /** Sends the lock until it is confirmed, because a killed node loses its pending transactions. */
 function lock(chain: TakerChain, swap: Swap, leg: 0 | 1): Promise<void> {
   const call = { to: chain.escrow, data: SWAPS_ABI.encodeFunctionData("lock", [swap, leg]) };
-  return until(`a leg is locked on ${chain.name}`, async () => {
+  return eventually(`a leg is locked on ${chain.name}`, async () => {
     if ((await legState(chain, swap, leg)) === "locked") return true;
     await chain.provider.request({ method: "eth_sendTransaction", params: [call] });
     await sleep(systemClock, INCLUSION_MS);

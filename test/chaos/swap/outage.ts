@@ -13,10 +13,9 @@ import { openValidatorKeys } from "../../../src/signer/validatorKeys.ts";
 import { nodeFileSystem } from "../../../src/storage/nodeFileSystem.ts";
 import { certify } from "../../relayer/support/chain.ts";
 import { readSwaps, withProvider, type SwapLedger } from "../../support/swapLedger.ts";
+import { eventually } from "./patience.ts";
 
 const DAY_SECONDS = 86_400;
-const POLL_MS = 250;
-const TIMEOUT_MS = 240_000;
 /** The fork uses a view far in the future, so that its signatures do not get the validators slashed. */
 const VIEWS_AHEAD = 1_000_000n;
 const STANDSTILL_MS = 4_000;
@@ -30,26 +29,10 @@ export interface Outage {
   readonly lockedSwaps: number;
 }
 
-export async function until(what: string, holds: () => Promise<boolean>): Promise<void> {
-  const deadline = systemClock.monotonicMs() + TIMEOUT_MS;
-  let cause: unknown;
-  // Errors are retried, because the node may just have been killed.
-  while (
-    !(await holds().catch((error: unknown) => {
-      cause = error;
-      return false;
-    }))
-  ) {
-    if (systemClock.monotonicMs() > deadline)
-      throw new Error(`timed out after ${String(TIMEOUT_MS / 1_000)} s waiting until ${what}`, { cause });
-    await sleep(systemClock, POLL_MS);
-  }
-}
-
 /** Retries while a chain is down. */
 export async function readLedger(chains: readonly LocalChain[]): Promise<SwapLedger> {
   let ledger: SwapLedger | undefined;
-  await until("both chains respond", async () => {
+  await eventually("both chains respond", async () => {
     ledger = await readSwaps(chains);
     return true;
   });
@@ -83,7 +66,7 @@ export async function freezeClient(network: LocalNetwork, chain: LocalChain): Pr
   // Only confirmed blocks count, because killing the node can undo any other.
   const isFrozen = (): Promise<boolean> =>
     withProvider(chain, (provider) => lightClientAt(book.lightClient, provider).isFrozen());
-  await until(`the light client on ${name} is frozen`, async () => {
+  await eventually(`the light client on ${name} is frozen`, async () => {
     if (await isFrozen()) return true;
     const lower = expectPresent(await reader.finalization({ kind: "latest" }), "a final block");
     if (lower.header.nextCommittee !== 0n) return false;
@@ -98,7 +81,7 @@ export async function freezeClient(network: LocalNetwork, chain: LocalChain): Pr
   });
   client.close();
   const onL1 = lightClientAt(l1Book.lightClient, network.l1.provider);
-  await until("the light client on L1 is frozen", () => onL1.isFrozen());
+  await eventually("the light client on L1 is frozen", () => onL1.isFrozen());
 }
 
 /**
@@ -122,7 +105,7 @@ export async function resume(network: LocalNetwork, chains: readonly LocalChain[
   const startedMs = systemClock.monotonicMs();
   let previous = "";
   // The resume keeps all final blocks, so every validator must have the latest one.
-  await until("every validator has halted at the same height", async () => {
+  await eventually("every validator has halted at the same height", async () => {
     const heights = (await Promise.all(urls.map(statusOf))).map(({ height }) => height);
     const [last, present] = [previous, heights.join()];
     previous = present;
@@ -138,15 +121,18 @@ export async function resume(network: LocalNetwork, chains: readonly LocalChain[
   const { height, epoch, hash } = await Promise.any(urls.map(statusOf));
   const request = { epoch: (epoch + 2n).toString(), block: hash, committee: committee.toString() };
   for (const { name } of validators.slice(0, QUORUM)) {
-    await until(`${name} signs`, async () => (await requestResumeSignature(layout.nodeDir(name), request)) === null);
+    await eventually(
+      `${name} signs`,
+      async () => (await requestResumeSignature(layout.nodeDir(name), request)) === null,
+    );
   }
-  await until("the relayer proposes the resume", async () => (await client.pendingResume()).epoch === epoch + 2n);
+  await eventually("the relayer proposes the resume", async () => (await client.pendingResume()).epoch === epoch + 2n);
   await pass(network, 4.1);
-  await until("L1 has a new checkpoint", async () => (await client.state()).height > height);
+  await eventually("L1 has a new checkpoint", async () => (await client.state()).height > height);
   for (const { name, chainId, rpcUrl, book: there } of chains) {
     const other = openChain(rpcUrl, chainId);
     const remote = lightClientAt(there.lightClient, other.provider);
-    await until(`the light client on ${name} has adopted the resume`, async () => {
+    await eventually(`the light client on ${name} has adopted the resume`, async () => {
       return (await remote.state()).epochShift > before && !(await remote.isFrozen());
     });
     other.close();

@@ -2,7 +2,7 @@ import { chmodSync, writeFileSync } from "node:fs";
 import { createServer, type ServerResponse } from "node:http";
 import { join } from "node:path";
 
-import { Transaction, Wallet } from "ethers";
+import { encryptKeystoreJsonSync, Transaction, Wallet } from "ethers";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { z } from "zod";
 
@@ -13,13 +13,13 @@ import { readRelayerConfig, warningsAbout } from "../../../relayer/config.ts";
 import type { CheckedSigner } from "../../../relayer/keys/checkedSigner.ts";
 import { openSigner, signerForRemote } from "../../../relayer/keys/openSigner.ts";
 import { systemClock } from "../../../src/runtime/clock.ts";
-import { temporaryFolder } from "../support/backends.ts";
+import { temporaryFolder, type TemporaryFolder } from "../../support/temporaryFolder.ts";
 import { UNSIGNED } from "../support/unsigned.ts";
 
 const WALLET = new Wallet(`0x${"22".repeat(32)}`);
 
 describe("keys", () => {
-  let folder: ReturnType<typeof temporaryFolder>;
+  let folder: TemporaryFolder;
   beforeEach(() => (folder = temporaryFolder()));
   afterEach(() => {
     folder.remove();
@@ -46,7 +46,8 @@ describe("keys", () => {
   });
 
   it("an encrypted keystore opens with its password only", async () => {
-    const json = await WALLET.encrypt("correct", undefined);
+    // The strength of the encryption is not under test.
+    const json = encryptKeystoreJsonSync(WALLET, "correct", { scrypt: { N: 2 } });
     const keystore = secret("keystore.json", json);
     const signer = await signerFromKeystore(keystore, secret("password", "correct\n"));
     expect(signer.address).toBe(WALLET.address);

@@ -6,9 +6,9 @@ import { WebSocketServer, type WebSocket } from "ws";
 import { HINT_GAP_MS, watchHeads, type HeadHints } from "../../../relayer/l1/headHints.ts";
 import { systemClock } from "../../../src/runtime/clock.ts";
 import { silentLogger, type Logger } from "../../../src/runtime/logger.ts";
-import { startAnvil } from "../support/anvil.ts";
+import { startAnvil } from "../../support/anvil.ts";
 import { manualClock } from "../../support/manualClock.ts";
-import { until } from "../support/world.ts";
+import { until } from "../../support/until.ts";
 
 describe("WebSocket endpoints wake the relayer", () => {
   let hints: HeadHints | undefined;
@@ -76,8 +76,8 @@ describe("WebSocket endpoints wake the relayer", () => {
       // An open connection has a timer too, so only the delay shows that the loss was noticed.
       await until("the loss is noticed", () => lastDelayMs === waitMs && warnings.length === 1);
       clock.advance(waitMs - 1);
-      await new Promise((resolve) => setTimeout(resolve, 50));
-      expect(sockets.length).toBe(count);
+      // A new connection would have replaced the timer with its own.
+      expect([lastDelayMs, clock.timers(), sockets.length]).toEqual([waitMs, 1, count]);
       clock.advance(1);
       await until("connected again", () => sockets.length === count + 1);
     }

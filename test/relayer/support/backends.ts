@@ -1,6 +1,4 @@
-import { cpSync, existsSync, mkdtempSync, renameSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { cpSync, existsSync, renameSync, rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
 import { databaseFolder, openBackend } from "../../../relayer/backends/open.ts";
@@ -8,6 +6,7 @@ import { pgliteBackend } from "../../../relayer/backends/pglite.ts";
 import type { BackendKind, QueueBackend } from "../../../relayer/backends/backend.ts";
 import { findServer } from "../../../relayer/backends/privateRedis.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
+import { temporaryFolder } from "../../support/temporaryFolder.ts";
 import { startRedisServer } from "./redisServer.ts";
 
 export interface OpenedBackend {
@@ -30,16 +29,6 @@ export function presentBackends(): readonly BackendKind[] {
   const kinds: BackendKind[] = redisServerPath === undefined ? ["pglite"] : ["redis", "private-redis", "pglite"];
   console.log(`relayer queue backends under test: ${kinds.join(", ")}`);
   return kinds;
-}
-
-export function temporaryFolder(): { readonly path: string; remove(): void } {
-  const path = mkdtempSync(join(tmpdir(), "crema-relayer-"));
-  return {
-    path,
-    remove: () => {
-      rmSync(path, { recursive: true, force: true });
-    },
-  };
 }
 
 /**

@@ -3,7 +3,6 @@ import { numberToBytesBE } from "@noble/curves/utils.js";
 
 import { toHex, type Hex } from "../../../src/codec/hex.ts";
 import { GROUP_ORDER, secretScalar } from "../../../src/crypto/bls.ts";
-import { nobleBls } from "../../../src/crypto/blsNoble.ts";
 import { hashBytes, hashFromBytes, keccakHash, ZERO_HASH, type Hash } from "../../../src/crypto/hash.ts";
 import * as Merkle from "../../../src/crypto/merkle.ts";
 import type * as Wire from "../../../src/api/wire.ts";
@@ -17,6 +16,7 @@ import { CommitteeId, Epoch, Height, View } from "../../../src/protocol/scalars.
 import * as Resume from "../../../src/protocol/Resume.ts";
 import { expectPresent } from "../../../src/runtime/assert.ts";
 import * as Vote from "../../../src/protocol/Vote.ts";
+import { nativeBls } from "../../support/nativeBls.ts";
 
 /** A committee's signers, in committee order. */
 export interface Signers {
@@ -185,7 +185,7 @@ function signTogether(
   const sum = secretKeys.map(secretScalar).reduce((total, scalar) => total + scalar) % GROUP_ORDER;
   const everyone = new Set(secretKeys.map((_key, index) => index));
   const absent = Committee.absentBitmap(secretKeys.length, everyone);
-  return { absent, signature: nobleBls.sign(numberToBytesBE(sum, 32), digest) };
+  return { absent, signature: nativeBls.sign(numberToBytesBE(sum, 32), digest) };
 }
 
 export const saltOf = (name: string): Hash => keccakHash(new TextEncoder().encode(name));

@@ -1,10 +1,8 @@
 /**
  * A relayer whose ports kill the process at a chosen point. Every step of a transaction goes through a port, so it can
- * crash between any two steps without hooks in production code. On SIGUSR2, it reads the crash point from the file
- * `crash-at` in its data folder.
+ * crash between any two steps without hooks in production code. It takes orders from its parent, and answers each.
  */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { flushCompileCache } from "node:module";
 
 import { createPorts, type Ports } from "../../../relayer/assemble.ts";
 import { openBackend } from "../../../relayer/backends/open.ts";
@@ -18,6 +16,11 @@ import { systemClock } from "../../../src/runtime/clock.ts";
 import { jsonLogger } from "../../../src/runtime/logger.ts";
 import { systemRandom } from "../../../src/runtime/random.ts";
 import { withOverrides } from "./withOverrides.ts";
+
+export type Order = { readonly kind: "crash"; readonly point: string } | { readonly kind: "count transactions" };
+
+// Node saves compiled code when a process exits, which this one never does.
+flushCompileCache();
 
 let crashAt = "";
 
@@ -84,9 +87,9 @@ const backend = await openBackend(
 );
 const metrics = createMetrics();
 const relayer = new Relayer({ config, ports, backend, metrics, clock: systemClock, random: systemRandom, logger });
-process.on("SIGUSR2", () => {
-  crashAt = readFileSync(join(dataDir, "crash-at"), "utf8");
-  logger.info(`armed ${crashAt}`);
+process.on("message", (order: Order) => {
+  if (order.kind === "crash") crashAt = order.point;
+  void relayer.status().then(({ transactions }) => process.send?.(transactions));
 });
 await relayer.start();
 logger.info("ready", { queue: backend.kind });

@@ -7,7 +7,7 @@ import type { Settings } from "../../../deploy/constructions.ts";
 import { deployNetwork } from "../../../deploy/deployment.ts";
 import { readParameters } from "../../../deploy/parameters.ts";
 import { toHex } from "../../../src/codec/hex.ts";
-import { nobleBls } from "../../../src/crypto/blsNoble.ts";
+import { toJson } from "../../../src/codec/json.ts";
 import { developmentTokenAt, lightClientAt, stakeTableAt, type StakeTable } from "../../../src/l1/contracts.ts";
 import type { AddressBook } from "../../../src/l1/deployment/addressBook.ts";
 import { installArguments } from "../../../src/l1/lightClient/installation.ts";
@@ -17,8 +17,10 @@ import type { Committee } from "../../../src/protocol/Committee.ts";
 import * as Registration from "../../../src/protocol/Registration.ts";
 import { ValidatorId } from "../../../src/protocol/scalars.ts";
 import { connect } from "../../l1/deployedL1.ts";
-import { CHAIN_ID, FIRST_KEY, type Anvil } from "./anvil.ts";
-import { temporaryFolder } from "./backends.ts";
+import { CHAIN_ID, FIRST_KEY, type Anvil, type AnvilOptions } from "../../support/anvil.ts";
+import { nativeBls } from "../../support/nativeBls.ts";
+import { startPreparedL1 } from "../../support/preparedL1.ts";
+import { temporaryFolder } from "../../support/temporaryFolder.ts";
 
 export interface TestValidator {
   readonly id: bigint;
@@ -68,39 +70,24 @@ export function settingsOf({
   };
 }
 
-/** L1's state after the contracts are deployed and the validators seated. */
-interface Snapshot {
-  readonly state: unknown;
-  readonly book: AddressBook;
-  readonly validators: readonly TestValidator[];
-}
-
-/** Cached by options, because most tests in a file use the same ones and deploying takes seconds. */
-const snapshots = new Map<string, Snapshot>();
-
-/** Deploys a local network's contracts, with validators that the test controls. */
+/** Deploys a local network's contracts on this L1, with validators that the test controls. */
 export async function deploy(anvil: Anvil, options: DeploymentOptions): Promise<Deployment> {
-  const key = Object.values(options).join();
-  const snapshot = snapshots.get(key);
-  if (snapshot !== undefined) {
-    await load(anvil, snapshot);
-    return operate(anvil, snapshot.book, [...snapshot.validators], options);
-  }
-  const book = await deployContracts(anvil, options);
-  const deployment = operate(anvil, book, [], options);
+  const deployment = operate(anvil, await deployContracts(anvil, options), [], options);
   await populate(deployment, options);
-  const state = await anvil.rpc("anvil_dumpState");
-  snapshots.set(key, { state, book, validators: [...deployment.validators] });
   return deployment;
 }
 
-async function load(anvil: Anvil, { state }: Snapshot): Promise<void> {
-  await anvil.rpc("anvil_loadState", [state]);
-  const { timestamp = 0 } = (await anvil.provider.getBlock("latest")) ?? {};
-  // The clock was advanced before the snapshot, and time must not go back.
-  await anvil.rpc("evm_increaseTime", [Math.max(0, timestamp - Math.floor(Date.now() / 1_000)) + 1]);
-  // The snapshot has no state for older blocks, so mine until the finalized block has some.
-  await anvil.mine(FINALIZED_AFTER);
+/** Starts an L1 on a copy of such a deployment, which is made once per run. */
+export async function startDeployment(
+  options: DeploymentOptions,
+  mining: Omit<AnvilOptions, "chainId">,
+): Promise<{ readonly anvil: Anvil; readonly deployment: Deployment }> {
+  const prepare = async (empty: Anvil): Promise<Pick<Deployment, "book" | "validators">> => {
+    const { book, validators } = await deploy(empty, options);
+    return { book, validators };
+  };
+  const { anvil, facts } = await startPreparedL1({ key: `seated validators ${toJson(options)}`, prepare }, mining);
+  return { anvil, deployment: operate(anvil, facts.book, [...facts.validators], options) };
 }
 
 async function deployContracts(anvil: Anvil, options: DeploymentOptions): Promise<AddressBook> {
@@ -144,10 +131,10 @@ function operate(
     validators,
     register: async () => {
       const secretKey = new Uint8Array(32).fill(validators.length + 1);
-      const key = nobleBls.publicKey(secretKey);
+      const key = nativeBls.publicKey(secretKey);
       const domain = { chainId: BigInt(CHAIN_ID), stakeTable: book.stakeTable };
       const operator = (await deployer.getAddress()).toLowerCase();
-      const proof = Registration.provePossession(nobleBls, secretKey, `0x${operator.slice(2)}`, domain);
+      const proof = Registration.provePossession(nativeBls, secretKey, `0x${operator.slice(2)}`, domain);
       await done(stakeTable.register(toHex(key), signatureWords(proof), 0, "0x"));
       const validator = { id: BigInt(validators.length + 1), secretKey, key };
       await done(stakeTable.delegate(validator.id, STAKE, 0));
@@ -157,8 +144,7 @@ function operate(
     },
     rotate: async () => {
       // Rotation follows L1's clock, so advance that clock past the interval.
-      await anvil.rpc("evm_increaseTime", [rotationInterval + 1]);
-      await anvil.mine();
+      await anvil.skip(rotationInterval + 1);
       await done(stakeTable.rotate());
       await anvil.mine(FINALIZED_AFTER);
     },

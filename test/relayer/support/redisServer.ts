@@ -3,7 +3,9 @@ import { writeFileSync } from "node:fs";
 import { connect, createServer, type AddressInfo } from "node:net";
 import { join } from "node:path";
 
-import { Redis } from "ioredis";
+import { Redis, type RedisOptions } from "ioredis";
+import { freePorts } from "../../../src/localnet/ports.ts";
+import { until } from "../../support/until.ts";
 
 export interface RedisServer {
   readonly url: string;
@@ -17,20 +19,6 @@ export interface RedisServer {
   stop(): Promise<void>;
 }
 
-export async function freePort(): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const probe = createServer();
-    probe.once("error", reject);
-    probe.listen(0, "127.0.0.1", () => {
-      const address = probe.address();
-      probe.close(() => {
-        if (address === null || typeof address === "string") reject(new Error("no port"));
-        else resolve(address.port);
-      });
-    });
-  });
-}
-
 /** Starts a production-like server with TCP, a password and an append-only file. Extra settings override these. */
 export async function startRedisServer(
   server: string,
@@ -38,7 +26,7 @@ export async function startRedisServer(
   password: string,
   settings: readonly string[] = [],
 ): Promise<RedisServer> {
-  const port = await freePort();
+  const [port = 0] = await freePorts(1);
   const url = `redis://:${encodeURIComponent(password)}@127.0.0.1:${String(port)}`;
   let child: ChildProcess | undefined;
   const end = async (signal: NodeJS.Signals): Promise<void> => {
@@ -77,7 +65,7 @@ export async function startSentinel(
   passwords: { readonly redis: string; readonly sentinel: string },
   master: number,
 ): Promise<{ readonly port: number; stop(): void }> {
-  const port = await freePort();
+  const [port = 0] = await freePorts(1);
   const file = join(folder, "sentinel.conf");
   const settings = [
     `port ${String(port)}`,
@@ -116,19 +104,15 @@ export async function startFront(
   return { port: own, lead: (to) => (target = to), stop: () => void server.close() };
 }
 
-async function untilAnswering(url: string): Promise<void> {
-  for (let attempt = 0; attempt < 2_400; attempt++) {
-    const probe = new Redis(url, { lazyConnect: true, maxRetriesPerRequest: 0, retryStrategy: () => null });
+export async function untilAnswering(url: string, options: Pick<RedisOptions, "tls"> = {}): Promise<void> {
+  await until("Redis answers", async () => {
+    const probe = new Redis(url, { ...options, lazyConnect: true, maxRetriesPerRequest: 0, retryStrategy: () => null });
     probe.on("error", () => undefined);
     try {
       await probe.connect();
-      await probe.ping();
-      return;
-    } catch {
-      await new Promise((resolve) => setTimeout(resolve, 25));
+      return await probe.ping();
     } finally {
       probe.disconnect();
     }
-  }
-  throw new Error("redis-server did not answer");
+  });
 }

@@ -11,12 +11,13 @@ import { openLevelStore, type LevelStore } from "../../../relayer/tx/levelStore.
 import { Outbox } from "../../../relayer/tx/outbox.ts";
 import type { Signer } from "../../../relayer/tx/signer.ts";
 import { TxManager, type TxLimits, type TxObserver } from "../../../relayer/tx/txManager.ts";
+import { quantity } from "../../../src/codec/schemas.ts";
 import { createL1Client } from "../../../src/l1/rpc/l1Client.ts";
 import { systemClock } from "../../../src/runtime/clock.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
+import { CHAIN_ID, startAnvil, type Anvil } from "../../support/anvil.ts";
 import { manualClock, type ManualClock } from "../../support/manualClock.ts";
-import { CHAIN_ID, startAnvil, type Anvil } from "./anvil.ts";
-import { temporaryFolder } from "./backends.ts";
+import { temporaryFolder } from "../../support/temporaryFolder.ts";
 
 const GWEI = 1_000_000_000n;
 export const TARGET = "0x00000000000000000000000000000000000000aa";
@@ -62,16 +63,21 @@ export interface PoolEntry {
   readonly maxFeePerGas: bigint;
 }
 
-export async function createTxWorld(urls: readonly string[] = []): Promise<TxWorld> {
+/** Starts the node that the worlds of one test file share. */
+export function startTxL1(): Promise<Anvil> {
+  return startAnvil({ automine: false });
+}
+
+/** When the world is closed, the node is back in the state in which the world found it. */
+export async function createTxWorld(anvil: Anvil): Promise<TxWorld> {
   const folder = temporaryFolder();
-  const anvil = await startAnvil({ automine: false });
+  const revert = await anvil.snapshot();
   const wallet = new Wallet(`0x${"11".repeat(32)}`);
-  await anvil.rpc("anvil_setBalance", [wallet.address, `0x${(10n ** 20n).toString(16)}`]);
+  await anvil.fund(wallet.address);
   await anvil.mine();
-  const clock = manualClock(Date.now());
-  const endpoints = urls.length === 0 ? [anvil.url] : urls;
+  const clock = manualClock(systemClock.wallMs());
   const client = createL1Client({
-    urls: endpoints,
+    urls: [anvil.url],
     chainId: BigInt(CHAIN_ID),
     finality: { kind: "tag" },
     timeoutMs: 2_000,
@@ -130,7 +136,7 @@ export async function createTxWorld(urls: readonly string[] = []): Promise<TxWor
     close: async () => {
       await store.close();
       client.close();
-      await anvil.stop();
+      await revert();
       folder.remove();
     },
   };
@@ -149,7 +155,6 @@ function observe(events: string[]): TxObserver {
   };
 }
 
-const quantity = z.string().transform((text) => BigInt(text));
 const poolSchema = z.record(
   z.string(),
   z.record(

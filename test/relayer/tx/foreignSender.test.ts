@@ -1,20 +1,26 @@
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 
 import { refuseForeignSender } from "../../../relayer/tx/foreignSender.ts";
 import { KeyInUseError } from "../../../relayer/tx/levelStore.ts";
 import { systemClock } from "../../../src/runtime/clock.ts";
 import { silentLogger, type Logger } from "../../../src/runtime/logger.ts";
-import { until } from "../support/world.ts";
-import { createTxWorld, TARGET, type TxWorld } from "../support/txWorld.ts";
+import type { Anvil } from "../../support/anvil.ts";
+import { until } from "../../support/until.ts";
+import { createTxWorld, startTxL1, TARGET, type TxWorld } from "../support/txWorld.ts";
 
 describe("KEY-1: a key that another sender uses", () => {
+  let anvil: Anvil;
   let world: TxWorld;
   let warnings: string[];
+  beforeAll(async () => {
+    anvil = await startTxL1();
+  });
   beforeEach(async () => {
-    world = await createTxWorld();
+    world = await createTxWorld(anvil);
     warnings = [];
   });
   afterEach(() => world.close());
+  afterAll(() => anvil.stop());
 
   const logger: Logger = { ...silentLogger, warn: (message) => void warnings.push(message) };
 

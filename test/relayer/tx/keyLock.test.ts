@@ -6,7 +6,9 @@ import { encodeRecord, recordKey } from "../../../relayer/tx/records.ts";
 import { newSlot } from "../../../relayer/tx/transitions.ts";
 import { ZERO_HASH } from "../../../src/crypto/hash.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
-import { presentBackends, redisServerPath, temporaryFolder } from "../support/backends.ts";
+import { temporaryFolder } from "../../support/temporaryFolder.ts";
+import { until } from "../../support/until.ts";
+import { presentBackends, redisServerPath } from "../support/backends.ts";
 import { manualClock } from "../../support/manualClock.ts";
 import { startRedisServer, type RedisServer } from "../support/redisServer.ts";
 
@@ -61,12 +63,10 @@ describe.runIf(present)("LOCK-1: one sender per key across all replicas on one R
 
   it("a holder that was paused past its expiry can no longer persist or broadcast", async () => {
     const first = await take("a", 0, 1);
-    await new Promise((resolve) => setTimeout(resolve, 50));
-    const second = await take("b");
-    expect(second).toBeDefined();
+    const second = await until("the lock has expired", () => take("b"));
     await expect(first?.store.commit(put, [])).rejects.toThrow(FenceLostError);
-    await second?.store.commit(put, []);
-    expect(await second?.store.load()).toEqual(put);
+    await second.store.commit(put, []);
+    expect(await second.store.load()).toEqual(put);
     expect(first?.held()).toBe(false);
   });
 

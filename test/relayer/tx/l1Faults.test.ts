@@ -1,19 +1,25 @@
 import { Transaction } from "ethers";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 
+import type { Anvil } from "../../support/anvil.ts";
 import { withOverrides } from "../support/withOverrides.ts";
-import { createTxWorld, LIMITS, REFUSING, TARGET, type TxWorld } from "../support/txWorld.ts";
+import { createTxWorld, LIMITS, REFUSING, startTxL1, TARGET, type TxWorld } from "../support/txWorld.ts";
 
 const DAY_MS = 86_400_000;
 const GWEI = 1_000_000_000n;
 
 /** Incidents that have hit other relayers or can happen on any L1. docs/relayer-faults.md lists them. */
 describe("faults of a real L1 node", () => {
+  let anvil: Anvil;
   let world: TxWorld;
+  beforeAll(async () => {
+    anvil = await startTxL1();
+  });
   beforeEach(async () => {
-    world = await createTxWorld();
+    world = await createTxWorld(anvil);
   });
   afterEach(() => world.close());
+  afterAll(() => anvil.stop());
 
   const kindOf = (name: string): string | undefined => world.manager.status(world.intent(name).id)?.kind;
   const minedCount = (): Promise<number> => world.anvil.provider.getTransactionCount(world.wallet.address);

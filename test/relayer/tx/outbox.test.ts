@@ -18,7 +18,7 @@ import { plannedIntents } from "../../../relayer/tx/intentStatus.ts";
 import type { IntentRecord, SlotRecord } from "../../../relayer/tx/records.ts";
 import { newIntentRecord, newSlot } from "../../../relayer/tx/transitions.ts";
 import { keccakHash, type Hash } from "../../../src/crypto/hash.ts";
-import { temporaryFolder } from "../support/backends.ts";
+import { temporaryFolder, type TemporaryFolder } from "../../support/temporaryFolder.ts";
 
 const hashOf = (name: string): Hash => keccakHash(new TextEncoder().encode(name));
 
@@ -63,7 +63,7 @@ function memoryStore(): OutboxStore & { readonly content: Map<string, string>; b
 }
 
 describe("the outbox", () => {
-  let folder: ReturnType<typeof temporaryFolder>;
+  let folder: TemporaryFolder;
   beforeEach(() => (folder = temporaryFolder()));
   afterEach(() => {
     folder.remove();

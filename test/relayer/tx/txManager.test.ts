@@ -1,21 +1,28 @@
 import { Transaction, Wallet } from "ethers";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 
 import { localSigner } from "../../../relayer/keys/localSigner.ts";
 import { REVERTS_MAX } from "../../../relayer/tx/transitions.ts";
 import { ATTEMPTS_MAX, UNEXPLAINED_FOR_MS } from "../../../relayer/tx/txManager.ts";
 import { L1UnavailableError } from "../../../src/l1/rpc/l1Errors.ts";
-import { createTxWorld, LIMITS, REFUSING, SILENT, TARGET, type TxWorld } from "../support/txWorld.ts";
+import type { Anvil } from "../../support/anvil.ts";
+import { until } from "../../support/until.ts";
+import { createTxWorld, LIMITS, REFUSING, SILENT, startTxL1, TARGET, type TxWorld } from "../support/txWorld.ts";
 import { withOverrides } from "../support/withOverrides.ts";
 
 const GWEI = 1_000_000_000n;
 
 describe("the transaction manager against a real L1 node", () => {
+  let anvil: Anvil;
   let world: TxWorld;
+  beforeAll(async () => {
+    anvil = await startTxL1();
+  });
   beforeEach(async () => {
-    world = await createTxWorld();
+    world = await createTxWorld(anvil);
   });
   afterEach(() => world.close());
+  afterAll(() => anvil.stop());
 
   const kindOf = (name: string): string | undefined => world.manager.status(world.intent(name).id)?.kind;
 
@@ -405,8 +412,7 @@ describe("the transaction manager against a real L1 node", () => {
     world.anvil.freeze();
     await expect(world.manager.tick()).rejects.toThrow(L1UnavailableError);
     world.anvil.thaw();
-    await new Promise((resolve) => setTimeout(resolve, 1_500));
-    await world.manager.tick();
+    await until("the endpoint is trusted again", () => world.manager.tick().then(() => true));
     await world.anvil.mine();
     await world.manager.tick();
     expect(kindOf("a")).toBe("mined");

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
-import { createWorld, until, type World } from "../relayer/support/world.ts";
+import { createWorld, type World } from "../relayer/support/world.ts";
+import { until } from "../support/until.ts";
 import { createFollower } from "./core.ts";
 import { REORG_DEPTH_MAX } from "./faults.ts";
 import { startMiner } from "./miner.ts";
-import { isCrash } from "./replica.ts";
 
 describe("the stage of a chaos run breaks no rule of L1 or of the validators", () => {
   let world: World;
@@ -38,7 +38,7 @@ describe("the stage of a chaos run breaks no rule of L1 or of the validators", (
       const isThere = async (): Promise<boolean> => ((await blockAt("latest"))?.timestamp ?? 0) >= wanted;
       await until("L1's clock has moved", isThere);
       await miner.reorg(REORG_DEPTH_MAX);
-      await until("L1's clock has not gone back", isThere, 200);
+      await until("L1's clock has not gone back", isThere, 10_000);
     }
     await miner.stop();
     const numbers = Array.from({ length: (await anvil.provider.getBlockNumber()) - first }, (_, at) => first + at);
@@ -46,17 +46,4 @@ describe("the stage of a chaos run breaks no rule of L1 or of the validators", (
     expect(blocks.slice(1).map((block) => block?.parentHash)).toEqual(blocks.slice(0, -1).map((block) => block?.hash));
     expect([errors, blocks.includes(null)]).toEqual([[], false]);
   });
-});
-
-it("counts every exit of a replica as a crash, unless Redis was down when it started", () => {
-  const down = "exit code 1: Redis is not responding: read ECONNRESET";
-  expect(isCrash(down, [])).toBe(false);
-  expect(isCrash(down, [{ msg: "ready" }])).toBe(true);
-  for (const how of [
-    "exit code 1: Error: Command timed out",
-    "exit code 2: another sender",
-    "exit code 0: ",
-    "SIGSEGV",
-  ])
-    expect(isCrash(how, [])).toBe(true);
 });

@@ -1,9 +1,7 @@
 import { afterEach, describe, expect, it } from "vitest";
 
-import { createWorld, until, type World } from "./support/world.ts";
-
-/** Use whichever backend is available, because the queue is not under test. */
-const env = { CREMA_QUEUE: "auto" };
+import { until } from "../support/until.ts";
+import { createWorld, type World } from "./support/world.ts";
 
 describe("handovers", () => {
   let world: World;
@@ -12,24 +10,22 @@ describe("handovers", () => {
   it("POST-1: the first post installs committee 1, and handovers that keep the committee are skipped", async () => {
     world = await createWorld();
     world.chain.grow(34);
-    world.start({ env });
-    await until("height 34 on L1", async () => (await world.l1Height()) === 34n);
+    await world.run();
+    await world.untilPosted(34n);
     expect((await world.lightClient.state()).committee).toBe(1n);
     expect(await world.nonce()).toBe(1);
   });
 
   it("POST-1: committee changes are posted first and in order, and the rest of their epochs is skipped", async () => {
     world = await createWorld();
-    await world.deployment.rotate();
-    await world.deployment.rotate();
-    const behind = BigInt(await world.anvil.provider.getBlockNumber());
+    await world.rotate();
+    await world.rotate();
     // Committee 1 signs epoch 1 and hands over to committee 3, which signs epochs 2 and 3. Nothing is on L1 yet.
-    world.setL1Number(behind);
     world.chain.grow(5);
     world.chain.grow(5, world.signers(3n));
     world.chain.grow(13);
-    world.start({ env });
-    await until("height 23 on L1", async () => (await world.l1Height()) === 23n);
+    await world.run();
+    await world.untilPosted(23n);
     const posted = await world.posted();
     expect(posted).toEqual([0n, 10n, 23n]);
     expect((await world.lightClient.state()).committee).toBe(3n);
@@ -37,45 +33,40 @@ describe("handovers", () => {
 
   it("POST-1: when 10,000 blocks behind, posts only the committee changes and the newest block", async () => {
     world = await createWorld();
-    const { chain, deployment, anvil } = world;
+    const { chain } = world;
     for (const committee of [2n, 3n]) {
-      await deployment.rotate();
-      world.setL1Number(BigInt(await anvil.provider.getBlockNumber()));
+      await world.rotate();
       chain.grow(4_990);
       chain.grow(10, world.signers(committee));
     }
     chain.grow(7);
-    const relayer = world.start({ env });
-    await until("height 10007 on L1", async () => (await world.l1Height()) === 10_007n);
+    const relayer = await world.run();
+    await world.untilPosted(10_007n);
     expect(await world.posted()).toEqual([0n, 5_000n, 10_000n, 10_007n]);
     // Three posts, after the keys of committees 2 and 3.
     expect(await world.nonce()).toBe(5);
-    await until("idle", async () => {
-      const { http } = await relayer.ready();
-      const text = await (await fetch(`${String(http)}/status`)).text();
-      return !/"(planned|pending)"/.test(text);
+    await until("nothing is left to send", async () => {
+      const { planned, pending } = (await relayer.status()).transactions;
+      return planned === undefined && pending === undefined;
     });
     expect(await world.nonce()).toBe(5);
   });
 
   it("POST-2: the policy sets the time between posts, and does not delay a handover", async () => {
     world = await createWorld();
-    await world.deployment.rotate();
-    world.setL1Number(BigInt(await world.anvil.provider.getBlockNumber()));
-    const relayer = world.start({
+    await world.rotate();
+    const relayer = await world.run({
       env: {
-        ...env,
         CREMA_POST_EVERY_BLOCKS: "1000",
         CREMA_POST_EVERY_SECONDS: "100000",
         CREMA_POST_DEADLINE_SECONDS: "100000",
       },
     });
-    await relayer.ready();
     world.chain.grow(2);
-    await until("the first is posted whatever the policy", async () => (await world.l1Height()) === 2n);
+    await world.untilPosted(2n);
     world.chain.grow(3);
     world.chain.grow(5, world.signers(2n));
-    await until("the handover is posted", async () => (await world.l1Height()) === 10n);
+    await world.untilPosted(10n);
     world.chain.grow(3);
     await relayer.rounds();
     expect(await world.l1Height()).toBe(10n);

@@ -12,13 +12,14 @@ import { standalone, toIntent } from "../../../relayer/duties/drafts.ts";
 import { openQueue } from "../../../relayer/queue.ts";
 import { systemClock } from "../../../src/runtime/clock.ts";
 import { manualClock } from "../../support/manualClock.ts";
-import { provideDatabase, redisServerPath, temporaryFolder } from "../support/backends.ts";
+import { temporaryFolder, type TemporaryFolder } from "../../support/temporaryFolder.ts";
+import { provideDatabase, redisServerPath } from "../support/backends.ts";
 import { DAMAGE, warningLog } from "../support/damage.ts";
 
 const SERVER = redisServerPath ?? "";
 const PATIENCE = { timeout: 60_000 };
 
-let folder: ReturnType<typeof temporaryFolder>;
+let folder: TemporaryFolder;
 let logger: ReturnType<typeof warningLog>;
 beforeEach(() => {
   folder = temporaryFolder();

@@ -5,29 +5,21 @@ import { findDeepFork, findFork } from "../../relayer/duties/forks.ts";
 import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
 import type { Header } from "../../src/protocol/Header.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
-import { startNodeServer, type NodeServer } from "./support/nodeServer.ts";
-import { createWorld, until, type World } from "./support/world.ts";
+import { createWorld, type World } from "./support/world.ts";
 
 describe("FORK-2: two finalizations of different heights whose histories differ", () => {
   let world: World;
   afterEach(() => world.close());
 
-  /** Two nodes on two branches of one chain; `grown` blocks above the common three. */
-  async function branches(grown: readonly [number, number]): Promise<readonly NodeServer[]> {
+  it("freeze the light client with a proof that the higher block has a different ancestor", async () => {
     world = await createWorld();
     world.chain.grow(3);
     const other = world.chain.branch();
-    world.chain.grow(grown[0]);
-    other.grow(grown[1]);
-    const node = await startNodeServer(other);
-    world.start({ env: { CREMA_QUEUE: "auto" }, nodeUrls: [world.node.url, node.url] });
-    return [node];
-  }
-
-  it("freeze the light client with a proof that the higher block has a different ancestor", async () => {
-    const nodes = await branches([1, 4]);
-    await until("frozen", () => world.lightClient.isFrozen());
-    await Promise.all(nodes.map((node) => node.close()));
+    world.chain.grow(1);
+    other.grow(4);
+    const node = await world.serve(other);
+    await world.run({ nodeUrls: [world.node.url, node.url] });
+    await world.untilFrozen();
   });
 
   it("the earlier committee's handover stands in for a later committee's block", async () => {
@@ -35,14 +27,12 @@ describe("FORK-2: two finalizations of different heights whose histories differ"
     world.chain.grow(3);
     const other = world.chain.branch();
     world.chain.grow(1);
-    await world.deployment.rotate();
-    world.setL1Number(BigInt(await world.anvil.provider.getBlockNumber()));
+    await world.rotate();
     other.grow(7, world.signers(2n));
     other.grow(2);
-    const node = await startNodeServer(other);
-    world.start({ env: { CREMA_QUEUE: "auto" }, nodeUrls: [world.node.url, node.url] });
-    await until("frozen", () => world.lightClient.isFrozen());
-    await node.close();
+    const node = await world.serve(other);
+    await world.run({ nodeUrls: [world.node.url, node.url] });
+    await world.untilFrozen();
   });
 
   it("a committee that continues past its own handover freezes the client without a proof", async () => {
@@ -50,8 +40,7 @@ describe("FORK-2: two finalizations of different heights whose histories differ"
     const { chain } = world;
     chain.grow(9);
     const other = chain.branch();
-    await world.deployment.rotate();
-    world.setL1Number(BigInt(await world.anvil.provider.getBlockNumber()));
+    await world.rotate();
     chain.grow(3, world.signers(2n));
     other.grow(5);
     const [lower, higher] = [chain.at(10n), other.newest()];
@@ -61,15 +50,14 @@ describe("FORK-2: two finalizations of different heights whose histories differ"
     };
     const offered = [higher, chain.newest()].map((finalized) => expectPresent(finalized, "a finalization"));
     expect(await findDeepFork(offered, sequencer)).toEqual({ lower, higher, proof: undefined });
-    const node = await startNodeServer(other);
-    world.start({ env: { CREMA_QUEUE: "auto" }, nodeUrls: [world.node.url, node.url] });
-    await until("frozen", () => world.lightClient.isFrozen());
-    await node.close();
+    const node = await world.serve(other);
+    await world.run({ nodeUrls: [world.node.url, node.url] });
+    await world.untilFrozen();
   });
 
   it("a branch that was shown to L1 alone freezes the client once the chain has grown past it", async () => {
     world = await createWorld();
-    const { chain, deployment, lightClient } = world;
+    const { chain, deployment } = world;
     chain.grow(3);
     const hidden = chain.branch();
     chain.grow(1);
@@ -77,9 +65,9 @@ describe("FORK-2: two finalizations of different heights whose histories differ"
     const to = deployment.book.lightClient;
     const shown = expectPresent(hidden.newest(), "a block of the hidden branch");
     await (await deployment.deployer.sendTransaction({ to, data: encodeAdvance(shown) })).wait();
-    world.start({ env: { CREMA_QUEUE: "auto" } });
+    await world.run();
     chain.grow(2);
-    await until("frozen", () => lightClient.isFrozen());
+    await world.untilFrozen();
   });
 
   it("a lagging node is not mistaken for a fork", async () => {
@@ -117,13 +105,12 @@ describe("FORK-1: two finalizations at the same height", () => {
     world = await createWorld();
     world.chain.grow(3);
     const other = twin();
-    const node = await startNodeServer({ newest: () => other, handovers: () => [] });
-    const relayer = world.start({ env: { CREMA_QUEUE: "auto" }, nodeUrls: [world.node.url, node.url] });
-    await until("frozen", () => world.lightClient.isFrozen());
+    const node = await world.serve({ newest: () => other, handovers: () => [] });
+    const relayer = await world.run({ nodeUrls: [world.node.url, node.url] });
+    await world.untilFrozen();
     const nonce = await world.nonce();
     await relayer.rounds();
     expect(await world.nonce()).toBe(nonce);
-    await node.close();
   });
 
   it("a forged one does not freeze the client, and the genuine one is posted", async () => {
@@ -134,10 +121,9 @@ describe("FORK-1: two finalizations at the same height", () => {
     const invented = { ...twin(), certificate: newest.certificate };
     expect(findFork([newest, invented])).toMatchObject({ lower: newest, higher: invented });
     expect(findFork([newest, newest])).toBeUndefined();
-    const node = await startNodeServer({ newest: () => invented, handovers: () => [] });
-    world.start({ env: { CREMA_QUEUE: "auto" }, nodeUrls: [node.url, world.node.url] });
-    await until("height 3 on L1", async () => (await world.l1Height()) === 3n);
+    const node = await world.serve({ newest: () => invented, handovers: () => [] });
+    await world.run({ nodeUrls: [node.url, world.node.url] });
+    await world.untilPosted(3n);
     expect(await world.lightClient.isFrozen()).toBe(false);
-    await node.close();
   });
 });

@@ -6,8 +6,9 @@ import { installArguments, type KeyFile } from "../../src/l1/lightClient/install
 import * as Committee from "../../src/protocol/Committee.ts";
 import * as Header from "../../src/protocol/Header.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
+import { until } from "../support/until.ts";
 import { firstCommittee } from "./support/deployment.ts";
-import { createWorld, until, type World } from "./support/world.ts";
+import { createWorld, type World } from "./support/world.ts";
 
 const DAY_SECONDS = 86_400;
 
@@ -19,15 +20,14 @@ describe("housekeeping", () => {
 
   async function pass(days: number): Promise<void> {
     ahead += days * DAY_SECONDS;
-    await world.anvil.rpc("evm_increaseTime", [days * DAY_SECONDS]);
-    await world.anvil.mine();
+    await world.anvil.skip(days * DAY_SECONDS);
   }
 
   it("HOUSE-1, HOUSE-2: makes committee 1 as soon as L1 allows, installs it and posts", async () => {
     world = await createWorld({ validators: 0, rotationInterval: 1_000_000, blockTime: 1 });
     const { deployment, lightClient, chain } = world;
     for (let i = 0; i < 3; i++) await deployment.register();
-    const relayer = world.start({ env: { CREMA_QUEUE: "auto", CREMA_ROTATE: "true" } });
+    const relayer = await world.run({ env: { CREMA_ROTATE: "true" } });
     await relayer.rounds();
     expect(await deployment.stakeTable.committeeCount()).toBe(0n);
     await deployment.register();
@@ -35,7 +35,7 @@ describe("housekeeping", () => {
     const { commitment } = await deployment.stakeTable.committee(1n);
     await until("its keys", async () => BigInt(await lightClient.fileOf(commitment)) !== 0n);
     chain.grow(2);
-    await until("height 2 on L1", async () => (await world.l1Height()) === 2n);
+    await world.untilPosted(2n);
     expect(await deployment.stakeTable.committeeCount()).toBe(1n);
   });
 
@@ -54,10 +54,10 @@ describe("housekeeping", () => {
     }
     await (await lightClient.install(...installArguments(committee, files))).wait();
     const wasteful = await lightClient.fileOf(Committee.commitment(committee));
-    world.start({ env: { CREMA_QUEUE: "auto" } });
+    await world.run();
     await until("another file", async () => (await lightClient.fileOf(Committee.commitment(committee))) !== wasteful);
     world.chain.grow(2);
-    await until("height 2 on L1", async () => (await world.l1Height()) === 2n);
+    await world.untilPosted(2n);
     expect(await world.nonce()).toBe(2);
   });
 
@@ -71,8 +71,8 @@ describe("housekeeping", () => {
     const key = `0x${"07".repeat(32)}`;
     await (await leases.lease(1n, key, 10_000n, today + 2n, today + 2n, 10n ** 21n)).wait();
     chain.grow(2);
-    world.start({ env: { CREMA_QUEUE: "auto" } });
-    await until("height 2 on L1", async () => (await world.l1Height()) === 2n);
+    await world.run();
+    await world.untilPosted(2n);
     await pass(3);
     const last = Header.hash(expectPresent(chain.newest(), "a block").header);
     await until("the outage on L1", async () => (await outages.l1NumberAfter(last)) > 0n);
@@ -94,7 +94,7 @@ describe("housekeeping", () => {
     await anvil.rpc("eth_sendTransaction", [{ from: slasher, to: deployment.book.stakeTable, data }]);
     await pass(20);
     await anvil.mine(2);
-    const relayer = world.start({ env: { CREMA_QUEUE: "auto" } });
+    const relayer = await world.run();
     await relayer.rounds();
     expect((await deployment.stakeTable.validator(id)).settled).toBe(false);
     await pass(1);

@@ -5,7 +5,8 @@ import { fileURLToPath } from "node:url";
 
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
-import { createWorld, RELAYER_KEY, until, type World } from "./support/world.ts";
+import { until } from "../support/until.ts";
+import { createWorld, RELAYER_KEY, type World } from "./support/world.ts";
 import type { RelayerProcess } from "./support/relayerProcess.ts";
 
 const MAIN = fileURLToPath(new URL("../../relayer/main.ts", import.meta.url));
@@ -19,15 +20,14 @@ describe("operation of a running relayer", () => {
     world.chain.grow(3);
     relayer = world.start({
       env: {
-        CREMA_QUEUE: "auto",
         CREMA_L1_SNAPSHOT: "none.snapshot",
         CREMA_DASHBOARD: "true",
         CREMA_HTTP_URL: "https://ops.example/crema/",
       },
       npm: true,
     });
-    http = String((await relayer.ready())["http"]);
-    await until("height 3 on L1", async () => (await world.l1Height()) === 3n);
+    http = await relayer.url();
+    await world.untilPosted(3n);
   });
   afterAll(async () => {
     await relayer.stop();
@@ -88,10 +88,10 @@ describe("operation of a running relayer", () => {
     });
     expect(JSON.parse((await command(["drain"])).out)).toEqual({ draining: true });
     world.chain.grow(2);
-    await relayer.line("drained");
+    await relayer.untilDrained();
     expect(await world.l1Height()).toBe(3n);
     expect(JSON.parse((await command(["drain", "--off"])).out)).toEqual({ draining: false });
-    await until("height 5 on L1", async () => (await world.l1Height()) === 5n);
+    await world.untilPosted(5n);
     expect(JSON.parse((await command(["retry"])).out)).toEqual({ retried: 0 });
   });
 

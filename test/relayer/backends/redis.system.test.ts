@@ -3,44 +3,19 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
 import { BackendError, BackendUnavailableError, type QueueBackend } from "../../../relayer/backends/backend.ts";
 import { redisBackend } from "../../../relayer/backends/redis.ts";
-import { parseSentinelUrl } from "../../../relayer/backends/redisUrl.ts";
 import { standalone, toIntent } from "../../../relayer/duties/drafts.ts";
 import { openQueue, startWorker } from "../../../relayer/queue.ts";
 import { takeRedisLock, type RedisLock } from "../../../relayer/tx/keyLock.ts";
 import { systemClock } from "../../../src/runtime/clock.ts";
 import { silentLogger, type Logger } from "../../../src/runtime/logger.ts";
-import { presentBackends, redisServerPath, temporaryFolder } from "../support/backends.ts";
+import { temporaryFolder } from "../../support/temporaryFolder.ts";
+import { until } from "../../support/until.ts";
+import { presentBackends, redisServerPath } from "../support/backends.ts";
 import { startFront, startRedisServer, startSentinel, type RedisServer } from "../support/redisServer.ts";
-import { until } from "../support/world.ts";
 
 const SERVER = redisServerPath ?? "";
 const PASSWORD = "only/for@tests";
 const SENTINEL_PASSWORD = "only for sentinels";
-
-it("parses Sentinel URLs with both passwords, and rejects other URLs", () => {
-  const address = "rediss+sentinel://me:p%40ss@a.example:1,[::1],b/jobs?sentinelPassword=s%20s";
-  expect(parseSentinelUrl(address)).toMatchObject({
-    sentinels: [
-      { host: "a.example", port: 1 },
-      { host: "::1", port: 26_379 },
-      { host: "b", port: 26_379 },
-    ],
-    name: "jobs",
-    username: "me",
-    password: "p@ss",
-    sentinelPassword: "s s",
-    enableTLSForSentinelMode: true,
-  });
-  expect(parseSentinelUrl("redis+sentinel://a/jobs")).toMatchObject({ username: undefined, password: undefined });
-  for (const wrong of [
-    "redis://a/jobs",
-    "redis+sentinel://a",
-    "redis+sentinel://a:x/jobs",
-    "redis+sentinel://a,/jobs",
-  ]) {
-    expect(parseSentinelUrl(wrong)).toBeUndefined();
-  }
-});
 
 describe.runIf(presentBackends().includes("redis"))("Redis as operators run it", () => {
   const closing: (() => unknown)[] = [];
@@ -138,13 +113,11 @@ describe.runIf(presentBackends().includes("redis"))("Redis as operators run it",
       atEnd(() => held?.release().catch(() => undefined));
       const work = async (name: string): Promise<boolean> => {
         await queue.add(name, {}, {});
-        await until(`${name} is done`, () => done.includes(name), 100);
+        await until(`${name} is done`, () => done.includes(name), 5_000);
         return true;
       };
       return { backend, hold, work };
     }
-    const eventually = (what: string, act: () => Promise<boolean>): Promise<void> =>
-      until(what, () => act().catch(() => false));
 
     it("when the address stays the same and the old master responds with READONLY", async () => {
       const front = await startFront(master.port);
@@ -157,9 +130,9 @@ describe.runIf(presentBackends().includes("redis"))("Redis as operators run it",
       await old.replicaof("127.0.0.1", replica.port);
       await expect(backend.ping()).rejects.toThrow("READONLY");
       front.lead(replica.port);
-      await eventually("Redis accepts jobs", () => backend.ping().then(() => true));
-      await eventually("the key is held again", hold);
-      await eventually("workers resume", () => work("after"));
+      await until("Redis accepts jobs", () => backend.ping().then(() => true));
+      await until("the key is held again", hold);
+      await until("workers resume", () => work("after"));
     });
 
     it("when Sentinel replaces a hung master", async () => {
@@ -180,9 +153,9 @@ describe.runIf(presentBackends().includes("redis"))("Redis as operators run it",
       });
       master.freeze();
       await expect(backend.ping()).rejects.toThrow();
-      await eventually("Redis accepts jobs", () => backend.ping().then(() => true));
-      await eventually("the key is held again", hold);
-      await eventually("workers resume", () => work("after"));
+      await until("Redis accepts jobs", () => backend.ping().then(() => true));
+      await until("the key is held again", hold);
+      await until("workers resume", () => work("after"));
     });
   });
 

@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, expect, it } from "vitest";
 
 import { seededRandom } from "../support/seededRandom.ts";
-import { startNodeServer } from "./support/nodeServer.ts";
+import { until } from "../support/until.ts";
 import { everyFifth, startProxy, type Proxy } from "./support/proxy.ts";
-import type { RelayerProcess } from "./support/relayerProcess.ts";
-import { createWorld, EPOCH_LENGTH, until, type World } from "./support/world.ts";
+import type { RunningRelayer } from "./support/runningRelayer.ts";
+import { createWorld, EPOCH_LENGTH, type World } from "./support/world.ts";
 
 let world: World;
 let proxy: Proxy;
@@ -17,33 +17,26 @@ afterEach(async () => {
   await proxy.close();
 });
 
-const untilPosted = (): Promise<void> =>
-  until("the newest block is on L1", async () => (await world.l1Height()) === world.chain.height);
+const untilPosted = (): Promise<void> => world.untilPosted(world.chain.height);
 
-async function untilReadiness(relayer: RelayerProcess, text: string): Promise<void> {
-  const { http } = await relayer.ready();
-  await until(`/readyz says ${text}`, async () => {
-    // Stay below the limit on requests.
-    await new Promise((resolve) => setTimeout(resolve, 100));
-    return (await (await fetch(`${String(http)}/readyz`)).text()).includes(text);
-  });
+async function untilReadiness(relayer: RunningRelayer, text: string): Promise<void> {
+  await until(`/readyz says ${text}`, async () => (await relayer.get("/readyz")).includes(text));
 }
 
 it("EP-7: installs a committee and posts behind a single endpoint on which a fifth of the requests fail", async () => {
-  await world.deployment.rotate();
-  world.setL1Number(BigInt(await world.anvil.provider.getBlockNumber()));
+  await world.rotate();
   world.chain.grow(Number(EPOCH_LENGTH) + 2, world.signers(2n));
   proxy.mishap = everyFifth(seededRandom(1n));
-  world.start({ l1Urls: [proxy.url] });
+  await world.run({ l1Urls: [proxy.url] });
   await untilPosted();
   expect(await world.posted()).toEqual([0n, EPOCH_LENGTH, EPOCH_LENGTH + 2n]);
   expect(proxy.mishaps).toBeGreaterThan(10);
 });
 
 it("ROUND-1, ROUND-2: posts while L1 serves no events, and is not ready without them or without nodes", async () => {
-  const node = await startNodeServer(world.chain);
+  const node = await world.serve(world.chain);
   world.chain.grow(2);
-  const relayer = world.start({ l1Urls: [proxy.url], nodeUrls: [node.url] });
+  const relayer = await world.run({ l1Urls: [proxy.url], nodeUrls: [node.url] });
   await untilPosted();
   proxy.refuse = (method) => (method === "eth_getLogs" ? { code: -32_601, message: "method not found" } : undefined);
   await untilReadiness(relayer, "reading L1's finalized events keeps failing");
@@ -62,8 +55,11 @@ it("TX-14: posts a block again if a final receipt says that it was posted, but L
   const code = await anvil.provider.getCode(address);
   await anvil.rpc("evm_setIntervalMining", [0]);
   world.chain.grow(2);
-  const relayer = world.start();
-  await relayer.line("transaction broadcast");
+  await world.run();
+  await until(
+    "the post is in the mempool",
+    async () => (await anvil.provider.getTransactionCount(world.relayerAddress, "pending")) === 1,
+  );
   await anvil.rpc("anvil_setCode", [address, "0x00"]);
   await anvil.mine();
   await anvil.rpc("anvil_setCode", [address, code]);

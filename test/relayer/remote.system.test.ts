@@ -11,14 +11,16 @@ import { fromHex, toHex } from "../../src/codec/hex.ts";
 import { lightClientAt, type L1LightClient } from "../../src/l1/contracts.ts";
 import { createL1Client } from "../../src/l1/rpc/l1Client.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
-import { systemClock } from "../../src/runtime/clock.ts";
+import { sleep, systemClock } from "../../src/runtime/clock.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
 import type { L1BlockDouble } from "../../types/ethers-contracts/index.js";
-import { FIRST_KEY, startAnvil, type Anvil } from "./support/anvil.ts";
+import { FIRST_KEY, startAnvil, type Anvil } from "../support/anvil.ts";
+import { until } from "../support/until.ts";
 import { settingsOf } from "./support/deployment.ts";
-import { createWorld, EPOCH_LENGTH, until, type World } from "./support/world.ts";
+import { createWorld, EPOCH_LENGTH, type World } from "./support/world.ts";
 
 const CHAIN_ID = 31_338;
+const DERIVATION_POLL_MS = 100;
 const DOUBLE = new URL("../../artifacts/contracts/test/L1BlockDouble.sol/L1BlockDouble.json", import.meta.url);
 
 /** Deploys the chain's view of L1, which a real OP Stack chain gets from derivation. */
@@ -64,9 +66,7 @@ async function startRemote(world: World, chainId: number): Promise<Remote> {
   connection.close();
   writeFileSync(addressBook, JSON.stringify(made));
   const stranger = Wallet.createRandom(anvil.provider);
-  for (const account of [world.relayerAddress, stranger.address]) {
-    await anvil.rpc("anvil_setBalance", [account, `0x${(10n ** 20n).toString(16)}`]);
-  }
+  for (const account of [world.relayerAddress, stranger.address]) await anvil.fund(account);
   return { anvil, l1Block, addressBook, client: lightClientAt(made.lightClient, stranger) };
 }
 
@@ -82,7 +82,7 @@ describe("light clients on other chains", () => {
     // Accounts were funded between blocks, so the last header does not match the state.
     await world.anvil.mine();
     derivation = (async () => {
-      for (let seen = ""; !isOver; await new Promise((resolve) => setTimeout(resolve, 100))) {
+      for (let seen = ""; !isOver; await sleep(systemClock, DERIVATION_POLL_MS)) {
         const hash = (await world.anvil.provider.getBlock("latest"))?.hash ?? "";
         if (hash !== seen) await Promise.all(remotes.map(async ({ l1Block }) => (await l1Block.set(hash)).wait()));
         seen = hash;
@@ -97,34 +97,31 @@ describe("light clients on other chains", () => {
   });
 
   it("HOUSE-9, HOUSE-10, FORK-3: get L1's state, catch up on missed committees, and share a freeze", async () => {
-    const { chain, deployment } = world;
+    const { chain } = world;
     chain.grow(3);
     const settings = remotes.map(({ addressBook, anvil }) => {
       return { addressBook, urls: [anvil.url], postEverySeconds: "1", feeCeilingGwei: "100" };
     });
-    const env = { CREMA_QUEUE: "auto", CREMA_REMOTE_CLIENTS: JSON.stringify(settings) };
+    const env = { CREMA_REMOTE_CLIENTS: JSON.stringify(settings) };
     const untilAt = async (height: bigint): Promise<void> => {
       for (const { client } of remotes) {
         await until(`block ${String(height)} there`, async () => (await client.state()).height === height);
       }
     };
-    const first = world.start({ env });
+    const first = await world.run({ env });
     await untilAt(3n);
-    expect(await first.stop()).toBe(0);
+    await first.stop();
 
     for (const committee of [2n, 3n]) {
-      await deployment.rotate();
-      world.setL1Number(BigInt(await world.anvil.provider.getBlockNumber()));
+      await world.rotate();
       chain.grow(Number(EPOCH_LENGTH), world.signers(committee));
     }
-    const relayer = world.start({ env });
+    const relayer = await world.run({ env });
     await untilAt(23n);
 
-    const { http } = await relayer.ready();
-    const ask = async (path: string): Promise<string> => (await fetch(`${String(http)}${path}`)).text();
-    const height = `crema_relayer_remote_height{chain="${String(CHAIN_ID)}"} 23`;
-    await until("the newest block in the metrics", async () => (await ask("/metrics")).includes(height));
-    const { otherChains } = JSON.parse(await ask("/status")) as {
+    const height = `crema_relayer_remote_height{chain="${String(CHAIN_ID)}"}`;
+    await until("the newest block in the metrics", async () => (await relayer.metric(height)) === 23);
+    const { otherChains } = JSON.parse(await relayer.get("/status")) as {
       otherChains: Record<string, { l1: object; costPerDay: { ether: string; transactions: number } }>;
     };
     const shown = expectPresent(otherChains[String(CHAIN_ID)], "the other chain");
@@ -138,8 +135,7 @@ describe("light clients on other chains", () => {
     const data = encodeFreeze({ lower, higher: { header, certificate: chain.certify(header) }, proof: undefined });
     const [{ client }, other] = remotes;
     await client.runner?.sendTransaction?.({ to: client.target, data });
-    await until("the freeze on L1", () => world.lightClient.isFrozen());
+    await world.untilFrozen();
     await until("the freeze on the other chain", () => other.client.isFrozen());
-    expect(await relayer.stop()).toBe(0);
   });
 });

@@ -1,13 +1,14 @@
 import { execFileSync, spawn } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
-import { Redis } from "ioredis";
-import { readFileSync } from "node:fs";
 import { afterEach, describe, expect, it } from "vitest";
 
-import { presentBackends, redisServerPath, temporaryFolder } from "./support/backends.ts";
-import { freePort } from "./support/redisServer.ts";
-import { createWorld, until, type World } from "./support/world.ts";
+import { freePorts } from "../../src/localnet/ports.ts";
+import { temporaryFolder } from "../support/temporaryFolder.ts";
+import { presentBackends, redisServerPath } from "./support/backends.ts";
+import { untilAnswering } from "./support/redisServer.ts";
+import { createWorld, type World } from "./support/world.ts";
 
 describe.runIf(presentBackends().includes("redis"))("Redis over TLS with a password", () => {
   const folder = temporaryFolder();
@@ -27,7 +28,7 @@ describe.runIf(presentBackends().includes("redis"))("Redis over TLS with a passw
     execFileSync("openssl", ["req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "1", ...subject, ...files], {
       stdio: "ignore",
     });
-    const port = await freePort();
+    const [port = 0] = await freePorts(1);
     const tls = ["--tls-port", String(port), "--port", "0", "--tls-cert-file", certificate, "--tls-key-file", key];
     const rest = ["--tls-auth-clients", "no", "--requirepass", "only-for-tests", "--dir", folder.path, "--save", ""];
     const server = spawn(redisServerPath ?? "", ["--bind", "127.0.0.1", ...tls, ...rest], { stdio: "ignore" });
@@ -37,24 +38,11 @@ describe.runIf(presentBackends().includes("redis"))("Redis over TLS with a passw
       await ended;
     };
     const url = `rediss://:only-for-tests@127.0.0.1:${String(port)}`;
-    await until("Redis answers", async () => {
-      const probe = new Redis(url, {
-        tls: { ca: readFileSync(certificate) },
-        retryStrategy: () => null,
-        lazyConnect: true,
-      });
-      probe.on("error", () => undefined);
-      const up = await probe.connect().then(
-        () => true,
-        () => false,
-      );
-      probe.disconnect();
-      return up;
-    });
+    await untilAnswering(url, { tls: { ca: readFileSync(certificate) } });
     world.chain.grow(2);
     const relayer = world.start({ env: { REDIS_URL: url, NODE_EXTRA_CA_CERTS: certificate } });
     expect(await relayer.ready()).toMatchObject({ queue: "redis" });
-    await until("height 2 on L1", async () => (await world.l1Height()) === 2n);
+    await world.untilPosted(2n);
     expect(await relayer.stop()).toBe(0);
   });
 });

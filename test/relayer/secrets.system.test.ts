@@ -6,8 +6,8 @@ import { fileURLToPath } from "node:url";
 
 import { encryptKeystoreJsonSync, Wallet } from "ethers";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-
-import { temporaryFolder } from "./support/backends.ts";
+import { temporaryFolder } from "../support/temporaryFolder.ts";
+import { provideDatabase } from "./support/backends.ts";
 
 const HERE = `0x${"11".repeat(20)}`;
 const BOOK = {
@@ -60,8 +60,12 @@ describe("OPS-5: no secret is printed, however a command exits", () => {
     return path;
   }
 
-  /** Runs a command until it exits, or until shortly after it logs `until`. Returns all of its output. */
-  async function run(args: readonly string[], over: Readonly<Record<string, string>>, until?: string): Promise<string> {
+  /** Runs a command until it exits, or has printed every text of `until`. Returns all of its output. */
+  async function run(
+    args: readonly string[],
+    over: Readonly<Record<string, string>>,
+    until: readonly string[] = [],
+  ): Promise<string> {
     const env = {
       PATH: "/nonexistent",
       CREMA_L1_URLS: l1Url,
@@ -82,15 +86,14 @@ describe("OPS-5: no secret is printed, however a command exits", () => {
     };
     const child = spawn(process.execPath, [MAIN, ...args], { env, stdio: ["ignore", "pipe", "pipe"] });
     let output = "";
-    let timer: NodeJS.Timeout | undefined;
+    const isDone = (): boolean => until.length > 0 && until.every((text) => output.includes(text));
     for (const stream of [child.stdout, child.stderr]) {
       stream.on("data", (chunk: Buffer) => {
         output += chunk.toString();
-        if (until !== undefined && output.includes(until)) timer ??= setTimeout(() => child.kill("SIGTERM"), 1_500);
+        if (isDone() && !child.killed) child.kill("SIGTERM");
       });
     }
     await new Promise((resolve) => child.once("close", resolve));
-    clearTimeout(timer);
     return output;
   }
 
@@ -143,7 +146,9 @@ describe("OPS-5: no secret is printed, however a command exits", () => {
       CREMA_WEB3SIGNER_URL: `http://127.0.0.1:1/${SECRETS.signer}`,
       CREMA_SIGNER_ADDRESS: `0x${"55".repeat(20)}`,
     };
-    const output = await run(["run"], over, '"msg":"not ready"');
+    await provideDatabase(join(folder.path, "data"));
+    // Each of these lines quotes an error, which is where a secret would leak.
+    const output = await run(["run"], over, ['"msg":"not ready"', '"msg":"a round failed"']);
     expect(output).toMatch(/"problems":.*no L1 endpoint answered.*"msg":"not ready"/);
     expect(output).not.toContain('"msg":"ready"');
     for (const secret of Object.values(SECRETS)) expect(output).not.toContain(secret);
