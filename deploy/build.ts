@@ -3,13 +3,14 @@
  * network can start without running the compiler. `npm run build` calls this.
  */
 import { spawnSync } from "node:child_process";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 import { compiledPath, CONTRACTS } from "../src/l1/contracts.ts";
 import type { Compiled } from "../src/l1/deployment/contractCode.ts";
+import { exitNow } from "../src/program/exit.ts";
 import { readArtifact, readImmutableNames } from "./artifacts.ts";
 import { hashSources, SOURCES_FILE } from "./compiled.ts";
 
@@ -18,7 +19,12 @@ const require = createRequire(import.meta.url);
 function runHardhat(): void {
   const command = join(dirname(require.resolve("hardhat/package.json")), "dist", "src", "cli.js");
   const { status } = spawnSync(process.execPath, [command, "build", "--quiet"], { cwd: ROOT, stdio: "inherit" });
-  if (status !== 0) process.exit(status ?? 1);
+  if (status !== 0) exitNow(status ?? 1);
+}
+
+/** Tests read these files while the compiler runs, and the page is built again whenever one of them is written. */
+function writeIfChanged(path: string, text: string): void {
+  if (!existsSync(path) || readFileSync(path, "utf8") !== text) writeFileSync(path, text);
 }
 
 function writeCompiled(): void {
@@ -32,9 +38,9 @@ function writeCompiled(): void {
       .sort(([a], [b]) => (a < b ? -1 : 1));
     const { abi, bytecode, deployedBytecode } = artifact;
     const compiled: Compiled = { abi, bytecode, deployedBytecode, immutables: Object.fromEntries(immutables) };
-    writeFileSync(compiledPath(name), `${JSON.stringify(compiled, null, 1)}\n`);
+    writeIfChanged(compiledPath(name), `${JSON.stringify(compiled, null, 1)}\n`);
   }
-  writeFileSync(SOURCES_FILE, `${hashSources()}\n`);
+  writeIfChanged(SOURCES_FILE, `${hashSources()}\n`);
 }
 
 runHardhat();

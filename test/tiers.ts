@@ -1,27 +1,51 @@
-/** Sorts the test files into tiers. A file's name and its imports decide, so it can move to any folder. */
+/** Sorts the test files into groups. A file's name and its imports decide, so it can move to any folder. */
 import { globSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 
 const ROOT = join(import.meta.dirname, "..");
+const TESTS = join(ROOT, "test");
+
+/**
+ * - `unit` files share their workers and run on Node's own module loader, so every library loads once per worker.
+ * - `mocked` files replace modules, which takes Vite's loader and a process for each file.
+ * - `evm` files deploy what Hardhat has compiled, so they wait for the compiler.
+ * - `contracts` files run on Mocha, which is what Hardhat's matchers need.
+ * - `system` files are the system tier. All other groups are the fast tier.
+ */
+export type Group = "unit" | "mocked" | "evm" | "contracts" | "system";
 
 export interface TestFile {
   /** Relative to the repository. */
   readonly path: string;
-  /** Mocha runs the contract tests, and Vitest all others. */
-  readonly runner: "mocha" | "vitest";
-  readonly tier: "fast" | "system";
+  readonly group: Group;
   /** Whether the system tier runs this file again, with its campaigns at full size. */
   readonly hasCampaign: boolean;
 }
 
-function classify(path: string): TestFile {
-  const text = readFileSync(join(ROOT, path), "utf8");
-  return {
-    path,
-    runner: path.startsWith("test/contracts/") ? "mocha" : "vitest",
-    tier: path.endsWith(".system.test.ts") ? "system" : "fast",
-    hasCampaign: text.includes("campaignSize("),
-  };
+const RELATIVE_IMPORT = /^(?:import (?!type )|export )[^;]*? from "(\.[^"]+\.ts)";$/gm;
+const HARDHAT = /^import (?!type )[^;]*? from "hardhat";$|\/artifacts\/contracts\//m;
+
+/** Whether this file, or a fixture that it imports, needs Hardhat's build output. */
+function needsArtifacts(file: string, seen = new Set<string>()): boolean {
+  if (seen.has(file) || !file.startsWith(TESTS)) return false;
+  seen.add(file);
+  const text = readFileSync(file, "utf8");
+  const imported = [...text.matchAll(RELATIVE_IMPORT)].map(([, path = ""]) => join(dirname(file), path));
+  return HARDHAT.test(text) || imported.some((each) => needsArtifacts(each, seen));
 }
 
-export const TEST_FILES: readonly TestFile[] = globSync("test/**/*.test.ts", { cwd: ROOT }).sort().map(classify);
+function groupOf(path: string, text: string): Group {
+  if (!text.includes('from "vitest"')) return "contracts";
+  if (path.endsWith(".system.test.ts")) return "system";
+  if (needsArtifacts(join(ROOT, path))) return "evm";
+  return /\bvi\.(mock|doMock|resetModules)\(/.test(text) ? "mocked" : "unit";
+}
+
+export function findTestFiles(): readonly TestFile[] {
+  return globSync("test/**/*.test.ts", { cwd: ROOT })
+    .sort()
+    .map((path) => {
+      const text = readFileSync(join(ROOT, path), "utf8");
+      return { path, group: groupOf(path, text), hasCampaign: text.includes("campaignSize(") };
+    });
+}

@@ -1,0 +1,25 @@
+import { expect, it } from "vitest";
+
+import { runLocalNetwork } from "../../src/localnet/run.ts";
+
+const TIMEOUT_SECONDS = 280;
+
+it(
+  "a transaction that is submitted to four validators becomes final, and is proven on L1",
+  { timeout: (TIMEOUT_SECONDS + 20) * 1_000 },
+  async () => {
+    const { exitCode, failure, report } = await runLocalNetwork({
+      blocks: 5,
+      json: true,
+      chaos: false,
+      validators: 4,
+      hasJoining: false,
+      dataDir: undefined,
+      timeoutSeconds: TIMEOUT_SECONDS,
+    });
+    expect({ exitCode, failure }).toEqual({ exitCode: 0, failure: undefined });
+    expect(report?.l1Height).toBeGreaterThanOrEqual(5);
+    expect(report?.transactionsSubmitted).toBeGreaterThan(0);
+    expect(report?.transactionsConfirmedOnL1).toBe(report?.transactionsSubmitted);
+  },
+);

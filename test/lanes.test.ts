@@ -1,0 +1,56 @@
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
+
+import { runStages, type Stage, type Step } from "./lanes.ts";
+import { until } from "./support/until.ts";
+
+/** A mistake here would let `npm test` pass although tests have failed. */
+describe("the runner behind npm test", () => {
+  let cwd: string;
+  beforeEach(() => {
+    cwd = mkdtempSync(join(tmpdir(), "crema-lanes-"));
+  });
+  afterEach(() => rmSync(cwd, { recursive: true }));
+
+  const step = (name: string, script = ""): Step => ({ name, args: ["-e", script] });
+
+  async function run(stages: readonly Stage[], signal = new AbortController().signal) {
+    const printed: string[] = [];
+    const exitCode = await runStages(stages, { cwd, env: {}, signal, print: (text) => printed.push(text) });
+    return { exitCode, printed: printed.join("\n") };
+  }
+
+  it("runs lanes side by side, and passes if every step does", async () => {
+    const waits = step("waits", "setInterval(() => fs.existsSync('flag') && process.exit(), 5)");
+    expect(await run([[[waits], [step("raises", "fs.writeFileSync('flag', '')")]]])).toMatchObject({ exitCode: 0 });
+  });
+
+  it.each(["process.exit(3)", "process.kill(process.pid, 'SIGKILL')"])(
+    "fails, shows the output and carries on after a step in the background ends with %s",
+    async (end) => {
+      const { exitCode, printed } = await run([[[], [step("one", `fs.writeSync(2, 'why'); ${end}`), step("two")]]]);
+      expect(exitCode).toBe(1);
+      expect(printed).toMatch(/--- one\nwhy\n+FAILED +one .*\npassed +two/);
+    },
+  );
+
+  it("skips what depends on a build that failed", async () => {
+    const build = { ...step("build", "process.exit(1)"), isBuild: true };
+    const { exitCode, printed } = await run([[[build, step("after")], [step("beside")]], [[step("later")]]]);
+    expect(exitCode).toBe(1);
+    expect(printed).toMatch(/skipped +after\npassed +beside .*\nskipped +later/);
+  });
+
+  it("stops the running step when it is interrupted, and starts no other", async () => {
+    const interruption = new AbortController();
+    const endless = step("endless", "fs.writeFileSync('started', ''); setInterval(() => {}, 1000)");
+    const running = run([[[endless, step("next", "fs.writeFileSync('next', '')")]]], interruption.signal);
+    await until("the step has started", () => existsSync(join(cwd, "started")));
+    interruption.abort();
+    expect((await running).exitCode).toBe(130);
+    expect(existsSync(join(cwd, "next"))).toBe(false);
+  });
+});
