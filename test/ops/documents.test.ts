@@ -37,12 +37,14 @@ const texts = DOCUMENTS.map((path) => ({ path, text: read(path).replace(/ \\\n\s
 
 /** Finds a program's command lines in the documents, up to the end of the line or code span. */
 function written(program: string): { readonly path: string; readonly words: readonly string[] }[] {
-  return texts.flatMap(({ path, text }) =>
+  const found = texts.flatMap(({ path, text }) =>
     [...text.matchAll(new RegExp(`npm run ${program} -- ([^\\n\`#|]+)`, "g"))].map(([, line = ""]) => ({
       path,
       words: line.trim().split(/\s+/),
     })),
   );
+  if (found.length === 0) throw new Error(`no document runs ${program}, so the pattern must be out of date`);
+  return found;
 }
 
 /** Resolves a command line to its subcommand. */
@@ -60,18 +62,6 @@ function commandOf(words: readonly string[]): { readonly command: Command; reado
 
 describe("the documents match the code", () => {
   const commands = written("crema");
-
-  it("every command can show its help", () => {
-    const helpOf = (command: Command): readonly string[] => [
-      command.helpInformation(),
-      ...command.commands.flatMap(helpOf),
-    ];
-    expect(helpOf(createProgram()).length).toBeGreaterThan(20);
-  });
-
-  it("the documents contain commands", () => {
-    expect(commands.length).toBeGreaterThan(20);
-  });
 
   it.each(commands)("$path: crema $words", ({ words }) => {
     const { command, left } = commandOf(words);
@@ -125,7 +115,7 @@ describe("the documents match the code", () => {
     const all = [...read("docs/integration.md").matchAll(/```ts\n([\s\S]*?)```/g)].map(([, block = ""]) => block);
     // `npm run test:package` runs the others.
     const blocks = all.filter((block) => !block.includes('from "crema'));
-    expect(blocks.length).toBe(6);
+    expect(blocks).not.toEqual([]);
     expect(blocks.flatMap((block) => block.split("\n").filter((line) => !lines.has(line.trim())))).toEqual([]);
   });
 

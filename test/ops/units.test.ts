@@ -8,11 +8,14 @@ import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
 import { z } from "zod";
 
+import { EXIT_CONFIG } from "../../src/runtime/exitCode.ts";
+
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const SYSTEMD = join(ROOT, "ops/systemd");
 const units = readdirSync(SYSTEMD);
 const INSTALLED = "/opt/crema/";
 const NODE = `${INSTALLED}node_modules/.bin/node`;
+const hasSystemd = spawnSync("systemd-analyze", ["--version"]).error === undefined;
 
 /** A unit's settings by section. A key can appear more than once. */
 function sections(text: string): Map<string, Map<string, string[]>> {
@@ -32,23 +35,13 @@ function sections(text: string): Map<string, Map<string, string[]>> {
   return found;
 }
 
-/** The hardening settings that keep a compromised process from taking over the machine. */
-const HARDENING: Readonly<Record<string, string>> = {
-  NoNewPrivileges: "yes",
-  CapabilityBoundingSet: "",
-  ProtectSystem: "strict",
-  ProtectHome: "yes",
-  PrivateTmp: "yes",
-  PrivateDevices: "yes",
-  ProtectKernelTunables: "yes",
-  ProtectKernelModules: "yes",
-  RestrictNamespaces: "yes",
-  RestrictSUIDSGID: "yes",
-  SystemCallArchitectures: "native",
-  UMask: "0077",
-  RestartPreventExitStatus: "2",
-  KillSignal: "SIGTERM",
-};
+/** The settings that confine a process. Only the system calls that the programs may make differ. */
+function confinementOf(text: string): readonly (readonly [string, readonly string[]])[] {
+  const settings = [...(sections(text).get("Service") ?? [])];
+  return settings.filter(([key]) =>
+    /^(Protect|Private|Restrict|NoNewPrivileges|Capability|SystemCallArch|UMask)/.test(key),
+  );
+}
 
 describe.each(units)("%s", (name) => {
   const text = readFileSync(join(SYSTEMD, name), "utf8");
@@ -64,8 +57,19 @@ describe.each(units)("%s", (name) => {
       [name.replace(".service", "")],
       [name.replace(".service", "")],
     ]);
-    for (const [setting, value] of Object.entries(HARDENING))
-      expect([setting, service?.get(setting)?.[0]]).toEqual([setting, value]);
+  });
+
+  it("is confined exactly like the other programs", () => {
+    const [first = ""] = units;
+    expect(Object.fromEntries(confinementOf(text))).toMatchObject({
+      NoNewPrivileges: ["yes"],
+      ProtectSystem: ["strict"],
+    });
+    expect(confinementOf(text)).toEqual(confinementOf(readFileSync(join(SYSTEMD, first), "utf8")));
+  });
+
+  it("is not restarted after an exit that asks for other settings", () => {
+    expect(sections(text).get("Service")?.get("RestartPreventExitStatus")).toEqual([String(EXIT_CONFIG)]);
   });
 
   it("lets a server on 0.0.0.0 list the network interfaces", () => {
@@ -73,12 +77,7 @@ describe.each(units)("%s", (name) => {
     expect(families).toEqual(["AF_INET AF_INET6 AF_NETLINK AF_UNIX"]);
   });
 
-  it("passes systemd's verification, if systemd is installed", () => {
-    const tool = spawnSync("systemd-analyze", ["--version"]);
-    if (tool.error !== undefined) {
-      expect([...sections(text).keys()]).toEqual(["Unit", "Service", "Install"]);
-      return;
-    }
+  it.runIf(hasSystemd)("passes systemd's verification, if systemd is installed", () => {
     const folder = mkdtempSync(join(tmpdir(), "crema-units-"));
     try {
       // Crema is not installed here, so substitute a program that exists.

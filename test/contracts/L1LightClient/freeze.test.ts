@@ -50,28 +50,36 @@ describe("L1LightClient: freeze", () => {
   const freeze = (lower: TestBlock, higher: TestBlock) => world.lightClient.freeze(...evidence(lower, higher));
 
   describe("FINAL-1: two finalizations contradict each other", () => {
+    async function expectFreeze(lower: TestBlock, higher: TestBlock): Promise<void> {
+      const { lightClient } = world;
+      expect(await lightClient.isFrozen()).to.equal(false);
+      await expect(freeze(lower, higher)).to.emit(lightClient, "LightClientFroze").withArgs(0);
+      expect(await lightClient.isFrozen()).to.equal(true);
+      const { header, certificate } = final(lower);
+      await refused(lightClient.advance(header, certificate), "LightClientFrozen");
+    }
+
     it("if they are for different blocks at the same height", async () => {
       const one = await block(GENESIS, { height: 5n });
       const other = await block(GENESIS, { height: 5n, proposer: 1n });
-      await expect(freeze(one, other)).to.emit(world.lightClient, "LightClientFroze").withArgs(0);
-      expect(await world.lightClient.isFrozen()).to.equal(true);
+      await expectFreeze(one, other);
     });
 
     it("if the higher block has a different ancestor at the lower block's height", async () => {
       const one = await block(GENESIS, { height: 5n });
       const other = await block(GENESIS, { height: 5n, proposer: 1n });
-      await freeze(one, await block(other.branch, { height: 17n }));
+      await expectFreeze(one, await block(other.branch, { height: 17n }));
     });
 
     it("if a committee finalizes a block above its handover to another one, even on top of it", async () => {
       const handover = await block(GENESIS, { height: 100n, nextCommittee: 2n });
-      await freeze(handover, await block(handover.branch, { height: 101n }));
+      await expectFreeze(handover, await block(handover.branch, { height: 101n }));
     });
 
     it("if the next committee does not build on its predecessor's branch", async () => {
       const handover = await block(GENESIS, { height: 100n, nextCommittee: 2n });
       const other = await block(GENESIS, { height: 100n, nextCommittee: 2n, proposer: 1n });
-      await freeze(handover, await block(other.branch, { height: 101n, committee: 2n }));
+      await expectFreeze(handover, await block(other.branch, { height: 101n, committee: 2n }));
     });
   });
 
