@@ -5,6 +5,7 @@ import fc from "fast-check";
 import { before, describe, it } from "mocha";
 
 import type { BLSHarness } from "../../../types/ethers-contracts/index.js";
+import { campaignSize } from "../../support/campaignSize.ts";
 import {
   coordinate,
   FIELD_MODULUS,
@@ -15,7 +16,7 @@ import {
   type KeyPoint,
   type KeyWords,
   NO_SIGNATURE,
-  sign,
+  signWithOracle,
   signatureWords,
   type SignatureWords,
 } from "../support/bls.ts";
@@ -107,7 +108,7 @@ describe("BLS", () => {
   const key = keyPair("a validator");
   const words = keyWords(key.point);
   const digest = keccak256(toUtf8Bytes("a message"));
-  const signature = signatureWords(sign([key], digest));
+  const signature = signatureWords(signWithOracle([key], digest));
 
   before(async () => {
     const { ethers } = await createChain();
@@ -130,7 +131,7 @@ describe("BLS", () => {
         fc.asyncProperty(digests, async (random) => {
           expect(await harness.hashToG2(random)).to.equal(concat(signatureWords(hashToG2(random))));
         }),
-        { numRuns: 40 },
+        { numRuns: campaignSize({ short: 8, full: 40 }) },
       );
     });
   });
@@ -156,11 +157,11 @@ describe("BLS", () => {
         fc.asyncProperty(names, digests, fc.boolean(), async (signers, random, isWhole) => {
           const pairs = signers.map(keyPair);
           const sum = pairs.reduce((point, pair) => point.add(pair.point), G1.Point.ZERO);
-          const aggregate = sign(isWhole ? pairs : pairs.slice(1), random);
+          const aggregate = signWithOracle(isWhole ? pairs : pairs.slice(1), random);
           const answer = await harness.verify(keyWords(sum), random, signatureWords(aggregate));
           expect(answer).to.equal(isWhole);
         }),
-        { numRuns: 20 },
+        { numRuns: campaignSize({ short: 4, full: 20 }) },
       );
     });
 
@@ -192,9 +193,11 @@ describe("BLS", () => {
       const own = keyPair("an attacker");
       const rogue = own.point.subtract(key.point);
       const sum = await harness.add(keyWords(rogue), words);
-      expect(await harness.verify([...sum] as KeyWords, digest, signatureWords(sign([own], digest)))).to.equal(true);
+      expect(
+        await harness.verify([...sum] as KeyWords, digest, signatureWords(signWithOracle([own], digest))),
+      ).to.equal(true);
       for (const secret of [own.secret, GROUP_ORDER - own.secret]) {
-        const proof = signatureWords(sign([{ secret }], digest));
+        const proof = signatureWords(signWithOracle([{ secret }], digest));
         expect(await harness.verify(keyWords(rogue), digest, proof)).to.equal(false);
       }
     });
@@ -203,7 +206,7 @@ describe("BLS", () => {
   describe("verifyBoth", () => {
     const second = keccak256(digest);
     const other = keyPair("another validator");
-    const both = sign([key], digest).add(sign([other], second));
+    const both = signWithOracle([key], digest).add(signWithOracle([other], second));
 
     it("BLS-10: the sum of a signature under each digest proves both", async () => {
       const given = signatureWords(both);
@@ -231,7 +234,7 @@ describe("BLS", () => {
           expect([...total]).to.deep.equal(keyWords(expected));
           expect(lastHash).to.equal(pairs.at(-1)?.hash);
         }),
-        { numRuns: 15 },
+        { numRuns: campaignSize({ short: 3, full: 15 }) },
       );
     });
 

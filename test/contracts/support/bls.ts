@@ -1,9 +1,10 @@
+import blst from "@chainsafe/blst";
 import { bls12_381 } from "@noble/curves/bls12-381.js";
-import { concat, dataSlice, getBytes, keccak256, toBeHex, toUtf8Bytes } from "ethers";
+import { concat, dataSlice, getBytes, keccak256, toBeHex, toBigInt, toUtf8Bytes } from "ethers";
 
 /**
- * Ethereum's BLS scheme in L1's encodings, implemented with noble only: the oracle that contract tests compare with. It
- * shares no code with `src/crypto`.
+ * Ethereum's BLS scheme in L1's encodings. It shares no code with `src/crypto`. noble is the oracle that the tests of
+ * `BLS.sol` compare with. All other tests only need valid signatures, which blst makes much faster.
  */
 
 export type KeyPoint = typeof bls12_381.G1.Point.BASE;
@@ -45,10 +46,28 @@ export function hashToG2(digest: string): SignaturePoint {
   return bls12_381.G2.Point.fromAffine(point.toAffine());
 }
 
-/** Signs with the sum of the secret keys, which equals aggregating a signature from each. */
-export function sign(keys: readonly { readonly secret: bigint }[], digest: string): SignaturePoint {
-  const secret = keys.reduce((sum, key) => (sum + key.secret) % GROUP_ORDER, 0n);
+type Signers = readonly { readonly secret: bigint }[];
+
+/** Signing with the sum of the secret keys equals aggregating a signature from each. */
+function sumOf(keys: Signers): bigint {
+  return keys.reduce((sum, key) => (sum + key.secret) % GROUP_ORDER, 0n);
+}
+
+/** The aggregate signature of these keys, by noble. */
+export function signWithOracle(keys: Signers, digest: string): SignaturePoint {
+  const secret = sumOf(keys);
   return secret === 0n ? bls12_381.G2.Point.ZERO : hashToG2(digest).multiply(secret);
+}
+
+/** The aggregate signature of these keys, by blst. */
+export function sign(keys: Signers, digest: string): SignaturePoint {
+  const secret = sumOf(keys);
+  if (secret === 0n) return bls12_381.G2.Point.ZERO;
+  const key = blst.SecretKey.fromBytes(getBytes(toBeHex(secret, 32)));
+  const bytes = key.sign(getBytes(digest)).toBytes(false);
+  const field = (index: number): bigint => toBigInt(bytes.subarray(48 * index, 48 * (index + 1)));
+  // blst writes the imaginary part of each coordinate first.
+  return bls12_381.G2.Point.fromAffine({ x: { c1: field(0), c0: field(1) }, y: { c1: field(2), c0: field(3) } });
 }
 
 /** A coordinate as 64 bytes. */

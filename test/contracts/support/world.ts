@@ -1,7 +1,16 @@
 import type { HardhatEthers, HardhatEthersSigner } from "@nomicfoundation/hardhat-ethers/types";
 import type { NetworkHelpers } from "@nomicfoundation/hardhat-network-helpers/types";
 import { expect } from "chai";
-import { AbiCoder, concat, getCreateAddress, hexlify, keccak256, toBeHex, type BaseContract } from "ethers";
+import {
+  AbiCoder,
+  concat,
+  getCreateAddress,
+  hexlify,
+  keccak256,
+  toBeHex,
+  type BaseContract,
+  type Overrides,
+} from "ethers";
 
 import type { DevelopmentToken, L1LightClient, Slasher, StakeTable } from "../../../types/ethers-contracts/index.js";
 import { keyPair, sign, type KeyPair, type SignatureWords, signatureWords } from "./bls.ts";
@@ -102,21 +111,28 @@ export function possession(world: Pick<World, "domain">, key: KeyPair, operator:
 }
 
 /** Registers a validator whose key is derived from `name`, and returns its id. */
-export async function register(world: World, name: string, operator = world.operator): Promise<number> {
+export async function register(
+  world: World,
+  name: string,
+  operator = world.operator,
+  overrides: Overrides = {},
+): Promise<number> {
   const key = keyPair(name);
   world.keys.set(key.hash, key);
   const proof = possession(world, key, operator.address);
-  await world.stakeTable.connect(operator).register(key.packed, proof, 500, "0x");
+  await world.stakeTable.connect(operator).register(key.packed, proof, 500, "0x", overrides);
   return Number(await world.stakeTable.validatorCount());
 }
 
 /** Registers, delegates and takes a seat for each stake, in whole tokens. Returns the ids. */
 export async function addValidators(world: World, stakes: readonly bigint[], prefix = "validator"): Promise<number[]> {
+  // Estimating the gas would run each of these calls many times.
+  const overrides = { gasLimit: 10_000_000 };
   const ids: number[] = [];
   for (const [index, stake] of stakes.entries()) {
-    const id = await register(world, `${prefix} ${String(index)}`);
-    await world.stakeTable.delegate(id, stake * TOKENS, 0);
-    await world.stakeTable.takeSeat(id);
+    const id = await register(world, `${prefix} ${String(index)}`, world.operator, overrides);
+    await world.stakeTable.delegate(id, stake * TOKENS, 0, overrides);
+    await world.stakeTable.takeSeat(id, overrides);
     ids.push(id);
   }
   return ids;
