@@ -4,6 +4,7 @@ import fc from "fast-check";
 import { before, describe, it } from "mocha";
 
 import type { ConfirmationVerifier } from "../../types/ethers-contracts/index.js";
+import { campaignSize } from "../support/campaignSize.ts";
 import { advance, blockOn, worldWithCommittee, GENESIS, historyProof, type TestBlock } from "./support/branch.ts";
 import { createChain } from "./support/chain.ts";
 import { hashHeader, word } from "./support/header.ts";
@@ -202,7 +203,7 @@ describe("ConfirmationVerifier", () => {
           await verifier.verifyAllTransactions(proof, entry, [...item.envelopes]);
           await verifier.verifyTransaction(proof, entry, transactionProof(item, pick % item.envelopes.length));
         }),
-        { numRuns: 15 },
+        { numRuns: campaignSize({ short: 4, full: 15 }) },
       );
     });
   });

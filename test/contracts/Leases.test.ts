@@ -3,6 +3,7 @@ import fc from "fast-check";
 import { beforeEach, describe, it } from "mocha";
 
 import type { Leases } from "../../types/ethers-contracts/index.js";
+import { campaignSize } from "../support/campaignSize.ts";
 import { createChain, gasBar } from "./support/chain.ts";
 import { word } from "./support/header.ts";
 import * as support from "./support/world.ts";
@@ -148,7 +149,7 @@ describe("Leases", () => {
           expect(split >= whole).to.equal(true);
           expect(split <= whole + BigInt(parts.length)).to.equal(true);
         }),
-        { numRuns: 20 },
+        { numRuns: campaignSize({ short: 5, full: 20 }) },
       );
     });
 
@@ -367,7 +368,7 @@ describe("Leases", () => {
             expect(await world.token.balanceOf(leases)).to.equal(owed);
           }
         }),
-        { numRuns: 5 },
+        { numRuns: campaignSize({ short: 1, full: 5 }) },
       );
     });
   });

@@ -7,6 +7,7 @@ import { toHash } from "../../src/crypto/hash.ts";
 import { adoptArguments, learnArguments, proveClient } from "../../src/l1/lightClient/remoteLightClient.ts";
 import { shouldAdopt, type Standing } from "../../src/lightclient/adoption.ts";
 import { CommitteeId, Height } from "../../src/protocol/scalars.ts";
+import { campaignSize } from "../support/campaignSize.ts";
 import {
   advance,
   type Branch,
@@ -325,7 +326,7 @@ describe("RemoteLightClient", () => {
         seen.add(isAdopted);
         await snapshot.restore();
       }),
-      { seed: 1, numRuns: 60 },
+      { seed: 1, numRuns: campaignSize({ short: 12, full: 60 }) },
     );
     expect(seen.size).to.equal(2);
   });

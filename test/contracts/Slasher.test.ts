@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import fc from "fast-check";
 
+import { campaignSize } from "../support/campaignSize.ts";
 import { keyPair, NO_SIGNATURE, signatureWords } from "./support/bls.ts";
 import { createChain, gasBar } from "./support/chain.ts";
 import { evidence, FORK, signStatement, statement, type TestStatement } from "./support/evidence.ts";
@@ -85,7 +86,7 @@ describe("Slasher", () => {
           isOffence(a, b) ? "SlasherSignatureInvalid" : "SlasherNoOffence",
         );
       }),
-      { numRuns: 300, seed: 1 },
+      { numRuns: campaignSize({ short: 60, full: 300 }), seed: 1 },
     );
   });
 

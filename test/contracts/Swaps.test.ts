@@ -4,6 +4,7 @@ import fc from "fast-check";
 import { beforeEach, describe, it } from "mocha";
 
 import type { Swaps } from "../../types/ethers-contracts/index.js";
+import { campaignSize } from "../support/campaignSize.ts";
 import { createChain } from "./support/chain.ts";
 import { word } from "./support/header.ts";
 import { AMOUNT, closedProof, openMarket, presence, SECRET, termsOf, type Terms } from "./support/swaps.ts";
@@ -272,7 +273,7 @@ describe("Swaps", () => {
           }
         },
       ),
-      { numRuns: 40, seed: 7 },
+      { numRuns: campaignSize({ short: 12, full: 40 }), seed: 7 },
     );
     expect([...seen]).to.include.members(["2,2", "3,3"]);
   });

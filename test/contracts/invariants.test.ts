@@ -2,6 +2,7 @@ import { expect } from "chai";
 import type { ContractTransactionResponse } from "ethers";
 import fc from "fast-check";
 
+import { campaignSize } from "../support/campaignSize.ts";
 import { keyPair, type KeyPair } from "./support/bls.ts";
 import { createChain } from "./support/chain.ts";
 import * as Model from "./support/stakeModel.ts";
@@ -21,9 +22,9 @@ import {
 
 /**
  * Random walks over all functions of the stake table, with jumps in time, against a model. A walk that fails is shrunk.
- * CREMA_CAMPAIGN_RUNS (6), CREMA_CAMPAIGN_ACTIONS (80) and CREMA_CAMPAIGN_SEED set the size of the campaign.
+ * CREMA_CAMPAIGN_RUNS, CREMA_CAMPAIGN_ACTIONS and CREMA_CAMPAIGN_SEED set the size of the campaign.
  */
-const WALKS = Number(process.env.CREMA_CAMPAIGN_RUNS ?? 6);
+const WALKS = Number(process.env.CREMA_CAMPAIGN_RUNS ?? campaignSize({ short: 1, full: 6 }));
 const STEPS = Number(process.env.CREMA_CAMPAIGN_ACTIONS ?? 80);
 const SEED = Number(process.env.CREMA_CAMPAIGN_SEED ?? 1);
 

@@ -2,6 +2,7 @@ import { expect } from "chai";
 import fc from "fast-check";
 import { describe, it } from "mocha";
 
+import { campaignSize } from "../support/campaignSize.ts";
 import { advance, blockOn, forkAt, worldWithCommittee, GENESIS, nextCommittee, resumption } from "./support/branch.ts";
 import type { TestBlock } from "./support/branch.ts";
 import { createChain } from "./support/chain.ts";
@@ -143,7 +144,10 @@ describe("RemoteLightClient: recovery", () => {
         await network.recover();
         await snapshot.restore();
       }),
-      { seed: Number(process.env.CREMA_CAMPAIGN_SEED ?? 1), numRuns: Number(process.env.CREMA_CAMPAIGN_RUNS ?? 8) },
+      {
+        seed: Number(process.env.CREMA_CAMPAIGN_SEED ?? 1),
+        numRuns: Number(process.env.CREMA_CAMPAIGN_RUNS ?? campaignSize({ short: 2, full: 8 })),
+      },
     );
   });
 });

@@ -3,6 +3,7 @@ import fc from "fast-check";
 import { ZeroHash } from "ethers";
 import { describe, it } from "mocha";
 
+import { campaignSize } from "../support/campaignSize.ts";
 import {
   type Branch,
   blockOn,
@@ -33,10 +34,10 @@ import {
 
 /**
  * Random walks of a network and its contracts, with jumps in time, against a model. Its committees are honest, except that some
- * fork the chain. After each walk, the network recovers. A walk that fails is shrunk. CREMA_CAMPAIGN_RUNS (4),
- * CREMA_CAMPAIGN_ACTIONS (60) and CREMA_CAMPAIGN_SEED set the size of the campaign.
+ * fork the chain. After each walk, the network recovers. A walk that fails is shrunk. CREMA_CAMPAIGN_RUNS,
+ * CREMA_CAMPAIGN_ACTIONS and CREMA_CAMPAIGN_SEED set the size of the campaign.
  */
-const WALKS = Number(process.env.CREMA_CAMPAIGN_RUNS ?? 4);
+const WALKS = Number(process.env.CREMA_CAMPAIGN_RUNS ?? campaignSize({ short: 1, full: 4 }));
 const STEPS = Number(process.env.CREMA_CAMPAIGN_ACTIONS ?? 60);
 const SEED = Number(process.env.CREMA_CAMPAIGN_SEED ?? 1);
 

@@ -17,6 +17,7 @@ import {
 } from "../../src/dispersal/dispersal.ts";
 import { encodeParity } from "../../src/dispersal/reedSolomon.ts";
 import { shardLayout, shardsOfSeat, SHARDS_MAX } from "../../src/dispersal/shardLayout.ts";
+import { campaignSize } from "../support/campaignSize.ts";
 
 const weightsArbitrary = fc.array(fc.bigInt({ min: 1n, max: 65_535n }), { minLength: 1, maxLength: 100 });
 
@@ -138,7 +139,7 @@ describe("disperse", () => {
   it("DA-4: keeps working over many calls, and with the largest committee", () => {
     const layout = shardLayout(new Array<bigint>(100).fill(65_535n), 100);
     const last = Array.from({ length: layout.needed }, (_, i) => layout.total - 1 - i);
-    for (let round = 0; round < 200; round++) {
+    for (let round = 0; round < campaignSize({ short: 40, full: 200 }); round++) {
       const payload = new Uint8Array(500 + round).fill(round);
       const rebuilt = rebuild(collect(disperse(payload, layout), last));
       expect(rebuilt.outcome === "payload" && payloadOf(rebuilt.dispersal)).toEqual(payload);

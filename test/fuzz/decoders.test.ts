@@ -2,11 +2,12 @@ import { describe, expect, it } from "vitest";
 
 import { DecodeError } from "../../src/codec/reader.ts";
 import * as Records from "../../src/chain/records.ts";
+import { campaignSize } from "../support/campaignSize.ts";
 import { checkDecoder } from "./property.ts";
 import { committee, DECODERS, member } from "./decoders.ts";
 
 /** The number of inputs per decoder. For a longer run, use `node test/fuzz/main.ts --seconds 600`. */
-const RUNS = 1_500;
+const RUNS = campaignSize({ short: 300, full: 1_500 });
 
 describe("decoders", () => {
   for (const decoder of DECODERS) {

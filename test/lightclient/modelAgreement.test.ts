@@ -10,6 +10,7 @@ import * as Header from "../../src/protocol/Header.ts";
 import * as Resume from "../../src/protocol/Resume.ts";
 import { CommitteeId, Epoch, Height, U64_MAX, View } from "../../src/protocol/scalars.ts";
 import { pathOf, rootOf } from "../contracts/support/merkle.ts";
+import { campaignSize } from "../support/campaignSize.ts";
 import { bls, EPOCH_LENGTH, type SecretCommittee } from "../support/chain.ts";
 import { NOT_ON_CURVE, OUTSIDE_SUBGROUP, IDENTITY, type InvalidSignature } from "./invalidSignatures.ts";
 import * as LightClient from "./model/lightClient.ts";
@@ -21,7 +22,7 @@ import { Twin } from "./twins.ts";
  * walks are short and deterministic unless environment variables override this.
  */
 
-const RUNS = Number(process.env.CREMA_CAMPAIGN_RUNS ?? 2);
+const RUNS = Number(process.env.CREMA_CAMPAIGN_RUNS ?? campaignSize({ short: 1, full: 2 }));
 const STEPS = Number(process.env.CREMA_CAMPAIGN_ACTIONS ?? 90);
 const SEED = Number(process.env.CREMA_CAMPAIGN_SEED ?? 20_261_120);
 const DAY = 86_400n;
@@ -304,5 +305,5 @@ it("INV-MONOTONE, INV-TRUST, LC-30 to LC-38, FINAL-1 to FINAL-6: model and contr
     expect(taken.get(action) ?? 0, action).toBeGreaterThan(0);
   }
   expect((taken.get("apply") ?? 0) + (taken.get("days") ?? 0) + (taken.get("recover") ?? 0)).toBeGreaterThan(0);
-  expect(seen.size).toBeGreaterThan(12);
+  expect(seen.size).toBeGreaterThan(campaignSize({ short: 10, full: 12 }));
 }, 600_000);

@@ -3,7 +3,7 @@ import { nodeFileSystem } from "../../src/storage/nodeFileSystem.ts";
 import { WriteAheadLog } from "../../src/storage/writeAheadLog.ts";
 
 /**
- * The child process that kill.test.ts kills. It writes to a log and a store, and prints each number once it is durable.
+ * The child process that kill.system.test.ts kills. It writes to a log and a store, and prints each number once it is durable.
  * A line in a pipe survives the writer's death.
  */
 const [directory = ""] = process.argv.slice(2);

@@ -3,6 +3,7 @@ import { ZeroAddress } from "ethers";
 import fc from "fast-check";
 import { before, beforeEach, describe, it } from "mocha";
 
+import { campaignSize } from "../../support/campaignSize.ts";
 import { NO_SIGNATURE, sign, signatureWords } from "../support/bls.ts";
 import {
   advance,
@@ -191,7 +192,7 @@ describe("L1LightClient: advance", () => {
           const answer = await world.lightClient.isFinal(header, finalize(world, first, header, absent));
           expect(answer).to.equal(3 * weight > 2 * total);
         }),
-        { numRuns: 16 },
+        { numRuns: campaignSize({ short: 4, full: 16 }) },
       );
     });
 

@@ -3,6 +3,7 @@ import { concat, hexlify, keccak256, toBeHex } from "ethers";
 import fc from "fast-check";
 
 import type { TypesHarness } from "../../../types/ethers-contracts/index.js";
+import { campaignSize } from "../../support/campaignSize.ts";
 import { createChain } from "../support/chain.ts";
 import { leafOf, pathOf, rootOf } from "../support/merkle.ts";
 
@@ -39,7 +40,7 @@ describe("Merkle", () => {
         expect(await harness.merkleRootOf(leaf, index, data.length, pathOf(data, index))).to.equal(rootOf(data));
         expect(await harness.merkleRootOfAll(data.map(leafOf))).to.equal(rootOf(data));
       }),
-      { numRuns: 60 },
+      { numRuns: campaignSize({ short: 12, full: 60 }) },
     );
   });
 

@@ -13,6 +13,7 @@ import * as Resume from "../../../src/protocol/Resume.ts";
 import { CommitteeId, Epoch, View } from "../../../src/protocol/scalars.ts";
 import type { TypesHarness } from "../../../types/ethers-contracts/index.js";
 import { header as anyHeader } from "../../support/arbitraries.ts";
+import { campaignSize } from "../../support/campaignSize.ts";
 import { createChain } from "../support/chain.ts";
 import { structHash, type TestHeader, word } from "../support/header.ts";
 
@@ -179,7 +180,7 @@ describe("types", () => {
           structHash("Checkpoint", { block: blockHash, ...checkpoint }),
         );
       }),
-      { numRuns: 30 },
+      { numRuns: campaignSize({ short: 6, full: 30 }) },
     );
   });
 
@@ -241,7 +242,7 @@ describe("types", () => {
           const expected = Evidence.offence(first, second) !== undefined;
           expect(await harness.contradicts(statementOf(first), statementOf(second))).to.equal(expected);
         }),
-        { numRuns: 300 },
+        { numRuns: campaignSize({ short: 60, full: 300 }) },
       );
     });
   });

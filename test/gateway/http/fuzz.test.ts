@@ -8,6 +8,7 @@ import { OCTETS, routes } from "../../../src/gateway/http/routes/table.ts";
 import { bodyLimit, createApi, type Api } from "../../../src/gateway/http/server.ts";
 import { systemClock } from "../../../src/runtime/clock.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
+import { campaignSize } from "../../support/campaignSize.ts";
 import { Chain, config, makeCommittee } from "../../support/chain.ts";
 import { memoryNode, type MemoryNode } from "./memoryNode.ts";
 
@@ -82,7 +83,7 @@ it("every route responds to every path and query", async () => {
         await expectAnswer(await fetch(`${base}${path}?${search.toString()}`));
       },
     ),
-    { numRuns: 400 },
+    { numRuns: campaignSize({ short: 80, full: 400 }) },
   );
 });
 
@@ -116,7 +117,7 @@ it("every submission gets a response, whatever its body and media type", async (
         }),
       );
     }),
-    { numRuns: 400 },
+    { numRuns: campaignSize({ short: 80, full: 400 }) },
   );
 });
 

@@ -9,6 +9,7 @@ import type { OfferResult } from "../../../src/opstack/sidecar/offers.ts";
 import { expectPresent } from "../../../src/runtime/assert.ts";
 import { sleep } from "../../../src/runtime/clock.ts";
 import { submitterOf } from "../../../src/sdk/transactions/lease.ts";
+import { campaignSize } from "../../support/campaignSize.ts";
 import { signLoosely } from "./looseSignature.ts";
 import { payloadOf } from "./opNode.ts";
 import { randomOf, World, type NodeSet } from "./world.ts";
@@ -227,7 +228,7 @@ async function misbehave(world: World, liar: NodeSet, random: (below: number) =>
   }
 }
 
-test.for([1, 2, 3])(
+test.for(campaignSize({ short: [1], full: [1, 2, 3] }))(
   "one dishonest checker and malicious Crema leaders cannot stall the chain for long (seed %i)",
   async (seed) => {
     const random = randomOf(seed);

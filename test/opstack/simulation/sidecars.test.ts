@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 
+import { campaignSize } from "../../support/campaignSize.ts";
 import { payloadOf } from "./opNode.ts";
 import { randomOf, World } from "./world.ts";
 
@@ -140,39 +141,42 @@ test("a chain with an invalid confirmed block halts, and continues from the bloc
   expect(world.isConsistent).toBe(true);
 });
 
-test.for([1, 2, 3, 4, 5, 6, 7, 8])("no confirmed block is replaced under random faults (seed %i)", async (seed) => {
-  const random = randomOf(seed);
-  const world = chainOf("a", "b", "c");
-  const seen = new Map<bigint, string>();
-  const look = (): void => {
-    for (const { opNode } of world.sets) {
-      for (let number = 1n; number <= opNode.head.number; number++) {
-        const hash = opNode.blockAt(number)?.hash ?? "";
-        expect(seen.get(number) ?? hash).toBe(hash);
-        seen.set(number, hash);
+test.for(campaignSize({ short: [1], full: [1, 2, 3, 4, 5, 6, 7, 8] }))(
+  "no confirmed block is replaced under random faults (seed %i)",
+  async (seed) => {
+    const random = randomOf(seed);
+    const world = chainOf("a", "b", "c");
+    const seen = new Map<bigint, string>();
+    const look = (): void => {
+      for (const { opNode } of world.sets) {
+        for (let number = 1n; number <= opNode.head.number; number++) {
+          const hash = opNode.blockAt(number)?.hash ?? "";
+          expect(seen.get(number) ?? hash).toBe(hash);
+          seen.set(number, hash);
+        }
       }
+    };
+    for (let round = 0; round < 12; round++) {
+      const set = world.sets[random(3)];
+      if (set === undefined) continue;
+      const fault = random(4);
+      if (fault === 0) set.killAll();
+      if (fault === 1) set.isCut = true;
+      if (fault === 2) world.ledger.isDown = true;
+      if (fault === 3) set.opNode.isSilent = true;
+      await world.run(1 + random(6));
+      if (fault === 0) set.restart();
+      set.isCut = false;
+      world.ledger.isDown = false;
+      await world.run(random(5));
+      look();
     }
-  };
-  for (let round = 0; round < 12; round++) {
-    const set = world.sets[random(3)];
-    if (set === undefined) continue;
-    const fault = random(4);
-    if (fault === 0) set.killAll();
-    if (fault === 1) set.isCut = true;
-    if (fault === 2) world.ledger.isDown = true;
-    if (fault === 3) set.opNode.isSilent = true;
-    await world.run(1 + random(6));
-    if (fault === 0) set.restart();
-    set.isCut = false;
-    world.ledger.isDown = false;
-    await world.run(random(5));
+    const before = Math.max(...world.heads);
+    await world.run(20);
     look();
-  }
-  const before = Math.max(...world.heads);
-  await world.run(20);
-  look();
-  expect(Math.min(...world.heads)).toBeGreaterThan(before + 10);
-});
+    expect(Math.min(...world.heads)).toBeGreaterThan(before + 10);
+  },
+);
 
 test("a single sequencer whose block is rejected builds another one", async () => {
   const world = new World();
