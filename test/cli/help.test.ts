@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { describe, expect, it, vi } from "vitest";
+import { afterAll, describe, expect, it, vi } from "vitest";
 
 import { EXAMPLES } from "../../src/cli/examples.ts";
 import { createProgram } from "../../src/cli/program.ts";
@@ -18,6 +18,7 @@ const program = createProgram();
 const leaves = leavesOf(program);
 vi.stubEnv("CREMA_ADDRESS_BOOK", "addresses.json");
 vi.stubEnv("CREMA_L1_URL", "http://127.0.0.1:8545");
+afterAll(() => void vi.unstubAllEnvs());
 
 describe("help", () => {
   it.each(leaves)("$name has a description and a valid example", async ({ name, command }) => {

@@ -5,6 +5,8 @@ import { json } from "node:stream/consumers";
 
 import * as z from "zod";
 
+import { freePorts } from "../../src/localnet/ports.ts";
+
 const TIMEOUT_MS = 10_000;
 
 export function request(url: string, init: RequestInit = {}): Promise<Response> {
@@ -34,12 +36,7 @@ async function listen(server: Server): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-export async function freePort(): Promise<number> {
-  const server = createServer();
-  const port = await listen(server);
-  await once(server.close(), "close");
-  return port;
-}
+export const freePort = async (): Promise<number> => (await freePorts(1))[0] ?? 0;
 
 const callSchema = z.object({ id: z.unknown(), method: z.string(), params: z.array(z.unknown()).default([]) });
 export type RpcCall = z.output<typeof callSchema>;

@@ -25,7 +25,8 @@ import {
 } from "../../src/signer/validatorKeys.ts";
 import { nodeFileSystem } from "../../src/storage/nodeFileSystem.ts";
 import { runCommand } from "../support/runCommand.ts";
-import { startTestNetwork, TIMEOUT_MS, until, type TestNetwork } from "./testNetwork.ts";
+import { until } from "../support/until.ts";
+import { startTestNetwork, TIMEOUT_MS, type TestNetwork } from "./testNetwork.ts";
 
 const bls = await createNativeBls();
 
@@ -132,7 +133,7 @@ describe("keys of running validators", () => {
         const { duty, problems } = await requestHealth(directoryOf(layout, validator));
         return problems.length === 0 ? duty : "none";
       };
-      const untilDuty = (validator: LocalValidator, duty: string): Promise<void> =>
+      const untilDuty = (validator: LocalValidator, duty: string): Promise<boolean> =>
         until(`${validator.name} is ${duty}`, async () => (await dutyOf(validator)) === duty);
       await network.startValidator(standby);
       await untilDuty(standby, "standby");

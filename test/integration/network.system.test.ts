@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { parseEther } from "ethers";
 import { afterAll, describe, expect, it } from "vitest";
 
-import { developmentTokenAt, lightClientAt } from "../../src/l1/contracts.ts";
+import { developmentTokenAt, lightClientAt, stakeTableAt } from "../../src/l1/contracts.ts";
 import { readAddressBook } from "../../src/l1/deployment/addressBook.ts";
 import { openChain } from "../../src/localnet/network.ts";
 import type { StartOptions } from "../../src/localnet/options.ts";
@@ -16,7 +16,7 @@ import { heightOf } from "../../src/localnet/scenario.ts";
 import { ROOT } from "../../src/localnet/tools.ts";
 import { VISITOR } from "../../src/localnet/visitors.ts";
 import { readNetworkFile } from "../../src/sdk/networkFile.ts";
-import { until } from "./testNetwork.ts";
+import { until } from "../support/until.ts";
 
 const dataDir = mkdtempSync(join(tmpdir(), "crema-network-"));
 afterAll(() => {
@@ -67,14 +67,19 @@ describe("the whole system on one machine", () => {
       const l1 = openChain(before.l1Url, book.chainId);
       const posted = async (): Promise<bigint> => (await lightClientAt(book.lightClient, l1.provider).state()).height;
       try {
-        await until("visitors are welcome", () => output.includes("try staking with its development wallet"));
+        const token = developmentTokenAt(book.token, l1.provider);
+        const stakeTable = stakeTableAt(book.stakeTable, l1.provider);
+        // The first run had no visitors, and the real unbonding period.
+        await until(
+          "the visitor has tokens",
+          async () => (await token.balanceOf(VISITOR.address)) === parseEther("10000"),
+        );
+        await until("unstaking is quick", async () => (await stakeTable.UNBONDING()) === 120n);
         expect(readNetworkFile(join(dataDir, "network.json"))).toEqual(before);
         expect(await posted()).toBeGreaterThan(0n);
-        // The first run had no visitors.
-        expect(await developmentTokenAt(book.token, l1.provider).balanceOf(VISITOR.address)).toBe(parseEther("10000"));
-        expect(output).toContain("Unstaking takes 120 seconds here");
 
-        const l1Group = -Number(/L1 is at \S+ \(process (\d+)\)/.exec(output)?.[1]);
+        // The only place that names L1's process is the line with its URL.
+        const l1Group = -Number(/^ \(process (\d+)\)/.exec(output.split(before.l1Url)[1] ?? "")?.[1]);
         process.kill(l1Group, "SIGSTOP");
         // A client cannot verify blocks without L1, so rely on the heights that the validators report.
         const [apiUrl = ""] = before.nodeUrls;

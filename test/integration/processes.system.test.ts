@@ -14,7 +14,6 @@ import {
   type Managed,
   type ProcessSpec,
 } from "../../src/localnet/processes.ts";
-import { sleep, systemClock } from "../../src/runtime/clock.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "crema-processes-"));
 afterAll(() => {
@@ -44,10 +43,6 @@ function isAlive(pid: number): boolean {
   }
 }
 
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await sleep(systemClock, 20);
-}
-
 function logOf(managed: Managed): string {
   return readFileSync(managed.spec.logFile, "utf8");
 }
@@ -71,7 +66,7 @@ describe("process groups of the local network", () => {
   it("stopAll stops every process and reports which ones had to be killed", async () => {
     const processes = createProcesses();
     const started = ["a", "b", "c"].map((name) => processes.start(script(name, LASTING)));
-    for (const managed of started) await until(() => logOf(managed).includes("up"));
+    for (const managed of started) await expect.poll(() => logOf(managed)).toContain("up");
     expect(await processes.stopAll()).toEqual([]);
     expect(started.map(({ pid }) => isAlive(pid))).toEqual([false, false, false]);
     expect(processes.unexpected).toEqual([]);
@@ -80,10 +75,10 @@ describe("process groups of the local network", () => {
   it("kill terminates a process and its children, even if they ignore SIGTERM", async () => {
     const processes = createProcesses();
     const parent = processes.start(script("stubborn", STUBBORN_PARENT));
-    await until(() => /child \d+/.test(logOf(parent)));
+    await expect.poll(() => logOf(parent)).toMatch(/child \d+/);
     const child = Number(/child (\d+)/.exec(logOf(parent))?.[1]);
     await parent.kill();
-    await until(() => !isAlive(child));
+    await expect.poll(() => isAlive(child)).toBe(false);
     expect(isAlive(parent.pid)).toBe(false);
     await processes.stopAll();
   });
@@ -134,13 +129,13 @@ describe("process groups of the local network", () => {
     const parent = spawn(process.execPath, [starter], { stdio: ["ignore", "pipe", "inherit"] });
     let output = "";
     parent.stdout.on("data", (chunk: Buffer) => (output += chunk.toString()));
-    await until(() => /started \d+/.test(output));
+    await expect.poll(() => output).toMatch(/started \d+/);
     const orphan = Number(/started (\d+)/.exec(output)?.[1]);
     const log = join(directory, "orphan.log");
-    await until(() => /child \d+/.test(readFileSync(log, "utf8")));
+    await expect.poll(() => readFileSync(log, "utf8")).toMatch(/child \d+/);
     const grandchild = Number(/child (\d+)/.exec(readFileSync(log, "utf8"))?.[1]);
     expect([isAlive(orphan), isAlive(grandchild)]).toEqual([true, true]);
     parent.kill("SIGKILL");
-    await until(() => !isAlive(orphan) && !isAlive(grandchild));
+    await expect.poll(() => !isAlive(orphan) && !isAlive(grandchild)).toBe(true);
   });
 });

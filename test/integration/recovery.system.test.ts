@@ -11,10 +11,10 @@ import { lightClientAt } from "../../src/l1/contracts.ts";
 import { requestHealth } from "../../src/node/admin/adminSocket.ts";
 import { INDEX_FILE } from "../../src/node/setup/openStorage.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
-import { sleep, systemClock } from "../../src/runtime/clock.ts";
 import { gatewayPid } from "../support/gatewayPid.ts";
 import { runCommand } from "../support/runCommand.ts";
-import { startTestNetwork, TIMEOUT_MS, until, type TestNetwork } from "./testNetwork.ts";
+import { until } from "../support/until.ts";
+import { startTestNetwork, TIMEOUT_MS, type TestNetwork } from "./testNetwork.ts";
 
 const DAY_SECONDS = 86_400;
 
@@ -109,7 +109,8 @@ describe("a network recovers", { timeout: TIMEOUT_MS }, () => {
     await until("every validator has halted", async () => {
       const before = stood;
       stood = (await Promise.all(urls.map(statusOf))).map(({ height }) => height);
-      await sleep(systemClock, 1_500);
+      const { number } = await l1.latestBlock();
+      await until("L1 has two more blocks", async () => (await l1.latestBlock()).number >= number + 2n);
       return before.join() === stood.join();
     });
 

@@ -49,6 +49,22 @@ async function look(...args: readonly string[]): Promise<string> {
 
 const parse = (text: string): Record<string, unknown> => z.record(z.string(), z.unknown()).parse(JSON.parse(text));
 
+/** Like `crema`, but returns the result as `--json` prints it. */
+async function act(wallet: Wallet, ...args: readonly string[]): Promise<Record<string, unknown>> {
+  return parse(await crema(wallet, ...args, "--json"));
+}
+
+/** Hides what differs from run to run, so that the rest of a text can be compared with its snapshot. */
+function steady(text: string): string {
+  return text
+    .replaceAll(/\s+/g, " ")
+    .replaceAll(/0x[0-9a-f]{40}/gi, "<address>")
+    .replaceAll(/\d+ \w+ 20\d\d(,? \d+:\d+( UTC)?)?/g, "<date>")
+    .replaceAll(/[\d.]+(%| ether| gwei)/g, "<number>$1")
+    .replace(/(?<=which is )[\d.,]+/, "<number>")
+    .trim();
+}
+
 /** Advances L1's clock. */
 async function wait(seconds: number): Promise<void> {
   await l1.client.provider.send("evm_increaseTime", [seconds]);
@@ -107,7 +123,10 @@ describe("an operator using only the CLI", () => {
     await expect(crema(staker, ...send)).rejects.toThrow("the registration is for");
     await expect(crema(operator, ...send)).rejects.toThrow(/this requires [\d,]+ DEVCREMA, but 0x\w+ has 0 DEVCREMA/);
     await fund(operator, "20000");
-    expect(await crema(operator, ...send, "--commission", "7.5%")).toContain("You have registered validator 1.");
+    expect(await act(operator, ...send, "--commission", "7.5%")).toMatchObject({
+      validator: 1,
+      operator: operator.address,
+    });
     expect(await allowance(operator)).toBe(0n);
     expect((await table.validator(1)).commission).toBe(750n);
     await expect(crema(operator, ...send)).rejects.toThrow("a key can be registered only once");
@@ -136,15 +155,22 @@ describe("an operator using only the CLI", () => {
 
   it("changes the commission, address and name, and sees the changes", async () => {
     const id = ["--validator", "1"];
-    expect(await crema(operator, "validator", "set-commission", ...id, "--commission", "3%")).toContain("is 3% as of");
-    expect(await crema(operator, "validator", "set-commission", ...id, "--commission", "8%")).toContain("is 8% as of");
+    expect(await act(operator, "validator", "set-commission", ...id, "--commission", "3%")).toMatchObject({
+      commission: "3%",
+    });
+    expect(await act(operator, "validator", "set-commission", ...id, "--commission", "8%")).toMatchObject({
+      commission: "8%",
+    });
     const moved = await sign(operator, "/dns4/new.example/tcp/7000");
     const announce = ["validator", "announce", ...id, "--registration", moved];
     const { stderr } = await run([...announce, ...where(), ...keyOf(operator), "--yes"]);
     const transportKey = String(parse(readFileSync(moved, "utf8"))["network"]).slice(2, 66);
     expect(stderr).toMatch(new RegExp(`address +/dns4/new.example/tcp/7000\ntransport key +${transportKey}`));
     const profile = ["validator", "set-profile", ...id, "--name", "Old Ferry", "--website"];
-    expect(await crema(operator, ...profile, "oldferry.example")).toContain('is called "Old Ferry"');
+    expect(await act(operator, ...profile, "oldferry.example")).toMatchObject({
+      name: "Old Ferry",
+      website: "oldferry.example",
+    });
     await expect(crema(operator, ...profile, "https://oldferry.example")).rejects.toThrow("is not a domain name");
     await expect(crema(staker, "validator", "exit", ...id)).rejects.toThrow(
       `validator 1 belongs to ${operator.address}, but you are using ${staker.address}`,
@@ -163,11 +189,8 @@ describe("a staker using only the CLI", () => {
     const nobody = run([...delegate, "1500.5", ...where(), ...keyOf(staker)]);
     await expect(nobody).rejects.toThrow("there is no terminal to ask for confirmation, so add --yes");
     const { stderr } = await nobody.catch((error: unknown) => (error as { written: Output }).written);
-    expect(stderr).toContain("Stake 1,500.5 DEVCREMA with Old Ferry (validator 1)");
-    expect(stderr).toMatch(/rewards +none as long as the validator has no seat/);
-    expect(stderr).toMatch(/you get it back +21 days after you undelegate: on \d+ \w+ 20\d\d/);
-    expect(stderr).toMatch(/you can lose +up to \d+(\.\d+)?% by then/);
-    expect(stderr).toMatch(/fee +about 0\.\d+ ether/);
+    await expect(`${steady(stderr)}
+`).toMatchFileSnapshot("../snapshots/delegation.txt");
     const dry = await run([...delegate, "1500.5", ...where(), ...keyOf(staker), "--dry-run", "--json"]);
     expect(parse(dry.stdout)).toMatchObject({
       dryRun: true,
@@ -283,18 +306,18 @@ describe("a staker using only the CLI", () => {
   it("undelegates, waits, and withdraws; a ticket can be given away", async () => {
     const undelegate = ["stake", "undelegate", "--validator", "1"];
     await expect(crema(staker, ...undelegate)).rejects.toThrow("either --amount or --all");
-    const { ticket, amount } = parse(await crema(staker, ...undelegate, "--amount", "10.25", "--json"));
+    const { ticket, amount } = await act(staker, ...undelegate, "--amount", "10.25");
     expect([ticket, Number(amount)]).toEqual([1, 10.25]);
     await crema(staker, ...undelegate, "--amount", "3");
     const [other, transfer] = [Wallet.createRandom().address, ["stake", "transfer-ticket", "--ticket", "2"]];
-    expect(await crema(staker, ...transfer, "--recipient", other)).toContain(`belongs to ${other}`);
+    expect(await act(staker, ...transfer, "--recipient", other)).toMatchObject({ ticket: 2, owner: other });
     await expect(crema(staker, ...transfer, "--recipient", other)).rejects.toThrow(`ticket 2 belongs to ${other}`);
     const shown = parse(await look("stake", "show", "--owner", staker.address, "--json"));
     expect(shown).toMatchObject({ stakes: [{ validator: 1, slash: null }], tickets: [{ ticket: 1, amount }] });
     const withdraw = ["stake", "withdraw", "--ticket", "1"];
     await expect(crema(staker, ...withdraw)).rejects.toThrow(/this is not possible until \d+ \w+ 20\d\d/);
     await wait(UNBONDING_SECONDS);
-    expect(parse(await crema(staker, ...withdraw, "--json"))).toMatchObject({ paid: amount, burned: "0" });
+    expect(await act(staker, ...withdraw)).toMatchObject({ paid: amount, burned: "0" });
     await expect(crema(staker, ...withdraw)).rejects.toThrow("there is no ticket 1");
   });
 
@@ -397,12 +420,15 @@ describe("a staker using only the CLI", () => {
 describe("a network with a committee", () => {
   it("needs four seats to form a committee", async () => {
     await crema(staker, "stake", "delegate", "--validator", "1", "--amount", "1000");
-    expect(await crema(operator, "seat", "take", "--validator", "1")).toContain("has a seat");
+    expect(await act(operator, "seat", "take", "--validator", "1")).toMatchObject({
+      validator: 1,
+      seat: expect.any(Number) as unknown,
+    });
     await expect(crema(staker, "rotate")).rejects.toThrow(
       "a committee needs 4 validators with a seat, but there are only 1",
     );
     for (const port of [7001, 7002, 7003]) await l1.validator(port);
-    expect(parse(await crema(staker, "rotate", "--json"))).toMatchObject({ committee: 1, members: 4 });
+    expect(await act(staker, "rotate")).toMatchObject({ committee: 1, members: 4 });
     const { validators } = parse(await look("validator", "list", "--json")) as { validators: { validator: number }[] };
     expect(validators.map(({ validator }) => validator)).toEqual([1, 2, 3, 4]);
     await crema(operator, "validator", "set-profile", "--validator", "1", "--name", "N0rthwind");
@@ -441,7 +467,7 @@ describe("a network with a committee", () => {
     await provider.send("anvil_setBalance", [l1.book.slasher, "0xde0b6b3a7640000"]);
     const { keyHash } = await table.validator(1);
     const slasher = stakeTableAt(l1.book.stakeTable, await provider.getSigner(l1.book.slasher));
-    const hit = parse(await crema(staker, "stake", "undelegate", "--validator", "1", "--amount", "100", "--json"));
+    const hit = await act(staker, "stake", "undelegate", "--validator", "1", "--amount", "100");
     await (await slasher.slash(keyHash, operator.address)).wait();
 
     // The penalty is at its cap, which is just over 10%.
@@ -459,18 +485,16 @@ describe("a network with a committee", () => {
     await expect(crema(staker, "settle", "--validator", "1")).rejects.toThrow("this is not possible until");
     await wait(UNBONDING_SECONDS);
     expect(await look(...show)).toContain("`settle --validator 1` applies the penalty");
-    expect(await crema(staker, "settle", "--validator", "1")).toMatch(/Validator 1 lost [\d.,]+ DEVCREMA/);
-    const { ticket } = parse(await crema(staker, ...all, "--json"));
-    expect(await crema(staker, "stake", "withdraw", "--ticket", String(ticket))).toContain(
-      `${staker.address} received`,
-    );
+    expect(Number((await act(staker, "settle", "--validator", "1"))["burned"])).toBeGreaterThan(0);
+    const { ticket } = await act(staker, ...all);
+    expect(await act(staker, "stake", "withdraw", "--ticket", String(ticket))).toMatchObject({ owner: staker.address });
   });
 
   it("a validator exits, and gets its bond back after the unbonding period", async () => {
     const registration = await sign(operator, "/ip4/127.0.0.1/tcp/7000");
     await crema(operator, "register", "send", "--registration", registration);
     const id = ["--validator", "5"];
-    expect(await crema(operator, "validator", "exit", ...id)).toContain("has exited");
+    expect(await act(operator, "validator", "exit", ...id)).toMatchObject({ validator: 5 });
     await expect(crema(operator, "validator", "exit", ...id)).rejects.toThrow("exited on");
     await expect(crema(staker, "validator", "withdraw-bond", ...id)).rejects.toThrow("this is not possible until");
     await wait(UNBONDING_SECONDS);

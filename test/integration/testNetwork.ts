@@ -6,11 +6,8 @@ import { createLayout } from "../../src/localnet/layout.ts";
 import { SHORT_EPOCH_BLOCKS } from "../../src/localnet/localCluster.ts";
 import { bringUp, type BringUp, type LocalNetwork } from "../../src/localnet/network.ts";
 import { createProcesses, type Processes } from "../../src/localnet/processes.ts";
-import { sleep, systemClock } from "../../src/runtime/clock.ts";
 
 export const TIMEOUT_MS = 300_000;
-const UNTIL_MS = 90_000;
-const POLL_MS = 100;
 
 export interface TestNetwork extends LocalNetwork {
   readonly processes: Processes;
@@ -44,16 +41,5 @@ export async function startTestNetwork({
   } catch (error) {
     await close();
     throw error;
-  }
-}
-
-/** Polls until a condition holds. Errors are retried, because a process may be temporarily down. */
-export async function until(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
-  const deadline = systemClock.monotonicMs() + UNTIL_MS;
-  let failure: unknown;
-  while (!(await Promise.resolve(isSo()).catch((error: unknown) => void (failure = error)))) {
-    if (systemClock.monotonicMs() > deadline)
-      throw new Error(`timed out after 90 s waiting until ${what}`, { cause: failure });
-    await sleep(systemClock, POLL_MS);
   }
 }

@@ -11,7 +11,7 @@ import { freePorts } from "../../src/localnet/ports.ts";
 import { ROOT } from "../../src/localnet/tools.ts";
 import { createNode } from "../../src/node/createNode.ts";
 import { readNodeConfig } from "../../src/node/setup/nodeConfig.ts";
-import { sleep, systemClock } from "../../src/runtime/clock.ts";
+import { systemClock } from "../../src/runtime/clock.ts";
 import { needsOperator } from "../../src/runtime/exitCode.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
 import { systemRandom } from "../../src/runtime/random.ts";
@@ -105,10 +105,6 @@ function run(args: readonly string[]): Running {
   return { child, output: () => output, exitCode };
 }
 
-async function until(holds: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await holds())) await sleep(systemClock, 50);
-}
-
 async function answers(api: string): Promise<boolean> {
   try {
     return (await fetch(`${api}/v1/status`)).ok;
@@ -138,7 +134,7 @@ describe("crema run, as a process", () => {
 
   it("starts, serves requests, and exits with code 0 on SIGTERM", async () => {
     const node = await validator();
-    await until(() => node.output().includes('"msg":"ready"'));
+    await expect.poll(() => node.output()).toContain('"msg":"ready"');
     expect(await answers(node.api)).toBe(true);
     node.child.kill("SIGTERM");
     expect(await node.exitCode).toBe(0);
@@ -148,9 +144,9 @@ describe("crema run, as a process", () => {
   it("starts while L1 is down, logs that, and connects once L1 is back", async () => {
     const [port = 0] = await freePorts(1);
     const node = await validator({ l1Urls: `http://127.0.0.1:${String(port)}` });
-    await until(() => answers(node.api));
+    await expect.poll(() => answers(node.api)).toBe(true);
     expect(node.output()).toContain("L1 is not responding");
-    await until(() => node.output().includes('"msg":"started"'));
+    await expect.poll(() => node.output()).toContain('"msg":"started"');
     expect(node.output()).not.toContain('"msg":"ready"');
     const dataDir = join(l1.layout.dataDir, "late-l1");
     mkdirSync(dataDir);
@@ -164,8 +160,8 @@ describe("crema run, as a process", () => {
       });
     });
     await new Promise<void>((resolve) => proxy.listen(port, "127.0.0.1", resolve));
-    await until(() => node.output().includes("L1 is responding"));
-    await until(() => node.output().includes('"msg":"ready"'));
+    await expect.poll(() => node.output()).toContain("L1 is responding");
+    await expect.poll(() => node.output()).toContain('"msg":"ready"');
     node.child.kill("SIGTERM");
     expect(await node.exitCode).toBe(0);
     proxy.close();
@@ -192,7 +188,7 @@ describe("crema run, as a process", () => {
       cpSync(join(String(keyDir), name), join(copy, name));
     }
     const node = await validator({ keyDir: copy });
-    await until(() => answers(node.api));
+    await expect.poll(() => answers(node.api)).toBe(true);
     expect(await (await fetch(`${node.api}/healthz`)).json()).toMatchObject({ values: { problems: ["record-lost"] } });
     expect(node.output()).toContain("slashing-protection record");
     expect(node.output()).toContain("a voting key cannot sign: its signing record is lost");
@@ -202,7 +198,7 @@ describe("crema run, as a process", () => {
 
   it("NODE-5: a second process on the same data or key directory is refused, and the first keeps running", async () => {
     const first = await validator();
-    await until(() => answers(first.api));
+    await expect.poll(() => answers(first.api)).toBe(true);
     const [listenPort, apiPort] = await freePorts(2);
     const second = await validator({ dataDir: first.settings["dataDir"], listenPort, apiPort });
     expect(await second.exitCode).not.toBe(0);
@@ -291,7 +287,7 @@ describe("the other commands", () => {
     expect(await lost.exitCode).toBe(2);
     expect(lost.output()).toContain("gateways is missing");
     const node = run(["observer", "run", ...args, "--gateways", "http://127.0.0.1:1"]);
-    await until(() => node.output().includes('"role":"observer"'));
+    await expect.poll(() => node.output()).toContain('"role":"observer"');
     const status = run(["status", "--json", "--api-url", `http://127.0.0.1:${String(apiPort)}`]);
     expect(await status.exitCode).toBe(0);
     expect(JSON.parse(status.output())).toMatchObject({ genesisHash: l1.book.genesisHash });

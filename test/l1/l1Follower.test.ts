@@ -11,21 +11,22 @@ import { L1UnavailableError } from "../../src/l1/rpc/l1Errors.ts";
 import { networkDecoder } from "../../src/node/setup/peerAddress.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import { CommitteeId } from "../../src/protocol/scalars.ts";
-import { sleep, systemClock } from "../../src/runtime/clock.ts";
+import { sleep, systemClock, type Clock } from "../../src/runtime/clock.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
+import { manualClock } from "../support/manualClock.ts";
 import { connect, startDeployedL1, type DeployedL1 } from "./deployedL1.ts";
 
 /** `finalized` is two blocks below the newest on this chain. */
 const FINALITY_BLOCKS = 2;
 let l1: DeployedL1;
 
-function follow(client: L1Client = l1.client): L1Follower {
+function follow(client: L1Client = l1.client, clock: Clock = systemClock): L1Follower {
   return new L1Follower({
     client,
     book: l1.book,
     decodeNetwork: networkDecoder(l1.book),
     pollMs: 1_000_000,
-    clock: systemClock,
+    clock,
     logger: silentLogger,
   });
 }
@@ -128,19 +129,23 @@ describe("L1 follower against real contracts on a real node", () => {
   it("keeps to its polling interval while L1 is down, even if an old block is wanted", async () => {
     await l1.chain.mine(Number(LINKED_BLOCKS) + FINALITY_BLOCKS);
     let requests = 0;
-    const follower = follow({
-      ...l1.client,
-      finalizedBlock: async () => {
-        requests += 1;
-        if (requests === 1) return l1.client.finalizedBlock();
-        await sleep(systemClock, 0);
-        throw new L1UnavailableError("eth_getBlockByNumber", []);
+    const clock = manualClock();
+    const follower = follow(
+      {
+        ...l1.client,
+        finalizedBlock: async () => {
+          requests += 1;
+          if (requests === 1) return l1.client.finalizedBlock();
+          await sleep(systemClock, 0);
+          throw new L1UnavailableError("eth_getBlockByNumber", []);
+        },
       },
-    });
+      clock,
+    );
     await follower.refresh();
     expect(follower.hashAt(1n)).toBeUndefined();
     follower.start();
-    await sleep(systemClock, 100);
+    await expect.poll(() => clock.timers(), { message: "it waits for the next poll" }).toBe(1);
     await follower.stop();
     expect(requests).toBe(2);
   });

@@ -1,5 +1,5 @@
 import "reflect-metadata";
-import { connect, createServer, type Socket } from "node:net";
+import { connect, type Socket } from "node:net";
 import { connect as connectTls, createSecureContext, type TLSSocket } from "node:tls";
 
 import * as x509 from "@peculiar/x509";
@@ -7,6 +7,7 @@ import { afterEach, describe, expect, it } from "vitest";
 
 import { hashBytes, keccak256, keccakHash } from "../../src/crypto/hash.ts";
 import { ed25519KeyOf } from "../../src/crypto/ed25519.ts";
+import { freePorts } from "../../src/localnet/ports.ts";
 import { createIdentity, type TransportIdentity } from "../../src/network/certificate.ts";
 import {
   encodeFragmentHeader,
@@ -26,7 +27,9 @@ import {
   type TlsTransportOptions,
 } from "../../src/network/tlsTransport.ts";
 import { peerIdFromKey, type DisconnectReason, type Peer } from "../../src/network/transport.ts";
-import { eventually, watch } from "./watch.ts";
+import { skippingClock, type SkippingClock } from "../support/skippingClock.ts";
+import { until } from "../support/until.ts";
+import { watch } from "./watch.ts";
 
 const GENESIS = keccakHash(Buffer.from("genesis"));
 const seedOf = (name: string): Uint8Array => keccak256(Buffer.from(name));
@@ -95,11 +98,21 @@ function fragment(total: number, bytes: Uint8Array, isFirst = true): Buffer {
   return Buffer.concat([encodeFragmentHeader({ priority: "bulk", total, isFirst, bytes }), bytes]);
 }
 
+/** Skips a second at a time, which is how often a transport checks its connections, until something has happened. */
+async function skipUntil(clock: SkippingClock, what: string, holds: () => boolean): Promise<void> {
+  await until(what, () => {
+    if (holds()) return true;
+    clock.skip(1_000);
+    return false;
+  });
+}
+
 /** Hostile committee members. */
 const HOSTILE: readonly Peer[] = ["attacker", "flooder", "sloth", "first", "second"].map((name) => ({
   id: peerIdFromKey(ed25519KeyOf(seedOf(name))),
   address: null,
 }));
+const NEVER_MS = 86_400_000;
 const MESSAGE_BYTES_MAX = 16 * FRAGMENT_BYTES;
 
 /** Two honest nodes that must be unaffected. */
@@ -120,7 +133,7 @@ async function honestPair(options: Partial<TlsTransportOptions> = {}) {
     await atB.until(() => atB.messages.length === before + 20);
     await atA.until(() => atA.messages.filter(({ from }) => from === b.self).length === returned + 20);
   }
-  return { a, b, atA, exchange };
+  return { a, b, atA, atB, exchange };
 }
 
 describe("a hostile peer", () => {
@@ -134,11 +147,11 @@ describe("a hostile peer", () => {
       const before = ended(a, "handshake-failed");
       const socket = plain(a);
       socket.end(garbage);
-      await eventually(() => ended(a, "handshake-failed") > before);
+      await expect.poll(() => ended(a, "handshake-failed")).toBeGreaterThan(before);
     }
     const before = ended(a, "handshake-failed");
     await attack(a, await createIdentity(seedOf("old")), "TLSv1.2");
-    await eventually(() => ended(a, "handshake-failed") > before);
+    await expect.poll(() => ended(a, "handshake-failed")).toBeGreaterThan(before);
     await exchange();
     expect(a.stats().connected).toBe(1);
   });
@@ -146,21 +159,21 @@ describe("a hostile peer", () => {
   it("NET-1: without a certificate, or with the wrong key type, is refused", async () => {
     const { a, exchange } = await honestPair();
     await attack(a);
-    await eventually(() => ended(a, "handshake-failed") === 1);
+    await expect.poll(() => ended(a, "handshake-failed")).toBe(1);
     const algorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
     const keys = await crypto.subtle.generateKey(algorithm, true, ["sign", "verify"]);
     const certificate = await x509.X509CertificateGenerator.createSelfSigned({ keys, signingAlgorithm: algorithm });
     const der = Buffer.from(await crypto.subtle.exportKey("pkcs8", keys.privateKey)).toString("base64");
     const privateKey = `-----BEGIN PRIVATE KEY-----\n${der}\n-----END PRIVATE KEY-----\n`;
     await attack(a, { id: a.self, certificate: certificate.toString("pem"), privateKey });
-    await eventually(() => ended(a, "handshake-failed") === 2);
+    await expect.poll(() => ended(a, "handshake-failed")).toBe(2);
     await exchange();
   });
 
   it("NET-1: a peer with an unlisted key is refused", async () => {
     const { a, exchange } = await honestPair();
     await intrude(a, "stranger");
-    await eventually(() => ended(a, "unknown-key") === 1);
+    await expect.poll(() => ended(a, "unknown-key")).toBe(1);
     await exchange();
   });
 
@@ -169,7 +182,7 @@ describe("a hostile peer", () => {
     const impostor = await join("impostor");
     const victim = await createIdentity(seedOf("victim"));
     a.setPeers([{ id: victim.id, address: impostor.address }]);
-    await eventually(() => ended(a, "wrong-key") > 0);
+    await expect.poll(() => ended(a, "wrong-key")).toBeGreaterThan(0);
     expect(a.peers()[0]).toMatchObject({ id: victim.id, connected: false, lastDisconnect: "wrong-key" });
   });
 
@@ -177,7 +190,7 @@ describe("a hostile peer", () => {
     const { a } = await honestPair();
     const socket = await attack(a, await createIdentity(seedOf("attacker")));
     socket.write(hello(PROTOCOL_VERSION + 1));
-    await eventually(() => ended(a, "wrong-version") === 1);
+    await expect.poll(() => ended(a, "wrong-version")).toBe(1);
   });
 
   const malformed: readonly (readonly [string, readonly Uint8Array[], DisconnectReason])[] = [
@@ -210,7 +223,7 @@ describe("a hostile peer", () => {
       const closed = new Promise((resolve) => socket.once("close", resolve));
       socket.resume();
       for (const frame of frames) socket.write(frame);
-      await eventually(() => ended(a, reason) === 1);
+      await expect.poll(() => ended(a, reason)).toBe(1);
       await closed;
       await exchange();
       expect(a.stats().connected).toBe(1);
@@ -231,19 +244,19 @@ describe("a hostile peer", () => {
     const { a, exchange } = await honestPair();
     for (let i = 0; i < 2; i++) {
       const socket = await intrude(a);
-      await eventually(() => a.stats().connected === 2);
+      await expect.poll(() => a.stats().connected).toBe(2);
       socket.write(encodeFrame(9));
-      await eventually(() => a.stats().connected === 1);
+      await expect.poll(() => a.stats().connected).toBe(1);
     }
     await intrude(a);
-    await eventually(() => ended(a, "banned") === 1);
+    await expect.poll(() => ended(a, "banned")).toBe(1);
     await exchange();
   });
 
   it("NET-4: a peer that floods is paused, without affecting other peers", async () => {
     const { a, atA, exchange } = await honestPair({ framesPerSecondMax: 1_000 });
     const socket = await intrude(a, "flooder");
-    await eventually(() => a.stats().connected === 2);
+    await expect.poll(() => a.stats().connected).toBe(2);
     const total = 100_000;
     const flood = Buffer.concat(Array.from({ length: 1000 }, () => fragment(1, Uint8Array.of(1))));
     for (let i = 0; i < total / 1000; i++) socket.write(flood);
@@ -253,15 +266,17 @@ describe("a hostile peer", () => {
   });
 
   it("NET-3: a peer that does not read costs bounded memory, loses its own messages, and is dropped", async () => {
+    const clock = skippingClock();
     const { a, exchange } = await honestPair({
-      times: { stallMs: 1_500, idleMs: 60_000, pingMs: 60_000 },
+      clock,
+      times: { stallMs: 5_000, idleMs: NEVER_MS },
       queue: { bytesMax: 1_000_000 },
     });
     const identity = await createIdentity(seedOf("sloth"));
     const socket = await attack(a, identity);
     socket.pause();
     socket.write(hello());
-    await eventually(() => a.peers().some(({ id, connected }) => id === identity.id && connected));
+    await expect.poll(() => a.peers().some(({ id, connected }) => id === identity.id && connected)).toBe(true);
     let most = 0;
     for (let i = 0; i < 30_000; i++) {
       a.send(identity.id, new Uint8Array(1000), "bulk");
@@ -270,44 +285,64 @@ describe("a hostile peer", () => {
     }
     expect(most).toBeLessThanOrEqual(1_000_000);
     expect(a.stats().evicted).toBeGreaterThan(10_000);
-    await eventually(() => ended(a, "stalled") === 1);
+    await skipUntil(clock, "the peer is dropped", () => ended(a, "stalled") === 1);
     await exchange();
   });
 
   it("NET-11: a peer that never finishes its messages uses bounded memory, and the oldest is dropped first", async () => {
-    const { a, exchange } = await honestPair({ unfinishedBytesMax: 12 * FRAGMENT_BYTES });
+    const clock = skippingClock();
+    const { a, atA, exchange } = await honestPair({ clock, unfinishedBytesMax: 12 * FRAGMENT_BYTES });
     const begin = async (name: string): Promise<TLSSocket> => {
       const socket = await intrude(a, name);
       for (let i = 0; i < 10; i++) socket.write(fragment(MESSAGE_BYTES_MAX, new Uint8Array(FRAGMENT_BYTES), i === 0));
       socket.resume();
+      // Once this whole message has arrived, so have the fragments before it.
+      const [before, bytes] = [atA.messages.length, Uint8Array.of(1)];
+      socket.write(Buffer.concat([encodeFragmentHeader({ priority: "vote", total: 1, isFirst: true, bytes }), bytes]));
+      await atA.until(() => atA.messages.length > before);
+      clock.skip(1_000);
       return socket;
     };
     const first = await begin("first");
     // A single one is within the limit.
-    await new Promise((resolve) => setTimeout(resolve, 2_500));
     expect(a.stats().connected).toBe(2);
     const second = await begin("second");
-    await eventually(() => first.closed);
+    await expect.poll(() => first.closed).toBe(true);
     expect([second.closed, ended(a, "unfinished")]).toEqual([false, 1]);
     await exchange();
   });
 
   it("NET-5: a peer that stops at any step of the handshake is disconnected", async () => {
-    // The limit also applies to the handshakes that must succeed, so it cannot be much shorter.
-    const { a, exchange } = await honestPair({ times: { handshakeMs: 2_000, idleMs: 2_500, pingMs: 500 } });
+    const clock = skippingClock();
+    const { a, exchange } = await honestPair({ clock });
+    /** The honest peer keeps talking, so only the other one can run into a limit. */
+    const outlast = (reason: DisconnectReason, count: number): Promise<boolean> =>
+      until(`the connection ends as ${reason}`, async () => {
+        await exchange();
+        clock.skip(2_000);
+        return ended(a, reason) === count;
+      });
     plain(a);
-    await eventually(() => ended(a, "handshake-timeout") === 1);
+    await outlast("handshake-timeout", 1);
     await attack(a, await createIdentity(seedOf("sloth")));
-    await eventually(() => ended(a, "handshake-timeout") === 2);
+    await outlast("handshake-timeout", 2);
     const socket = await intrude(a);
     socket.resume();
-    await eventually(() => ended(a, "idle") === 1);
+    await expect.poll(() => a.stats().connected).toBe(2);
+    await outlast("idle", 1);
     await exchange();
+    expect(ended(a, "idle")).toBe(1);
   });
 
   it("NET-5: an honest quiet peer stays, since it answers pings", async () => {
-    const { a, exchange } = await honestPair({ times: { idleMs: 3_000, pingMs: 500 } });
-    await new Promise((resolve) => setTimeout(resolve, 4_500));
+    const clock = skippingClock();
+    const { a, b, atB, exchange } = await honestPair({ clock, times: { idleMs: 30_000, pingMs: 500 } });
+    for (let second = 1; second <= 45; second++) {
+      clock.skip(1_000);
+      // This message follows the ping, so the peer has answered by the time it arrives. The peer sends nothing else.
+      a.send(b.self, Uint8Array.of(second), "vote");
+      await atB.until(() => atB.messages.length === second);
+    }
     expect(ended(a, "idle")).toBe(0);
     await exchange();
   });
@@ -317,9 +352,9 @@ describe("a hostile peer", () => {
     const c = await join("c");
     // Its address resolves but cannot be dialled, so it has to connect inbound.
     a.setPeers([{ ...named(c), address: "/dns4/localhost/tcp/1" }]);
-    await eventually(() => a.peers()[0]?.lastDisconnect === "dial-failed");
+    await expect.poll(() => a.peers()[0]?.lastDisconnect).toBe("dial-failed");
     plain(a, "127.0.0.2");
-    await eventually(() => ended(a, "connection-cap") === 1);
+    await expect.poll(() => ended(a, "connection-cap")).toBe(1);
     const atC = watch(c);
     c.setPeers([named(a)]);
     await atC.connected(a.self);
@@ -330,12 +365,12 @@ describe("a hostile peer", () => {
       caps: { strangersPerSecond: 0, attemptsPerSecond: 0, closedMs: 600_000 },
     });
     plain(a, "127.0.0.2");
-    await eventually(() => ended(a, "connection-cap") === 1);
+    await expect.poll(() => ended(a, "connection-cap")).toBe(1);
     await exchange();
     const c = await join("c");
     const atC = watch(c);
     c.setPeers([named(a)]);
-    await eventually(() => ended(c, "dial-failed") > 0);
+    await expect.poll(() => ended(c, "dial-failed")).toBeGreaterThan(0);
     a.setPeers([named(b), named(c)]);
     await atC.connected(a.self);
     await exchange();
@@ -345,9 +380,9 @@ describe("a hostile peer", () => {
     const { a } = await honestPair();
     for (let i = 1; i <= 3; i++) {
       const socket = await intrude(a);
-      await eventually(() => a.stats().connected === 2);
+      await expect.poll(() => a.stats().connected).toBe(2);
       socket.write(encodeGoodbye("malformed"));
-      await eventually(() => ended(a, "malformed") === i);
+      await expect.poll(() => ended(a, "malformed")).toBe(i);
     }
     expect(ended(a, "banned")).toBe(0);
   });
@@ -355,7 +390,7 @@ describe("a hostile peer", () => {
   it("NET-5: a peer that restarts can reconnect immediately", async () => {
     const { a, b } = await honestPair();
     await b.close();
-    await eventually(() => a.stats().connected === 0);
+    await expect.poll(() => a.stats().connected).toBe(0);
     const again = await join("b");
     const atAgain = watch(again);
     again.setPeers([named(a)]);
@@ -365,14 +400,11 @@ describe("a hostile peer", () => {
 
   it("NET-5: an unavailable peer is redialled until it comes up", async () => {
     const a = await join("a");
-    const reserved = createServer();
-    await new Promise<void>((resolve) => reserved.listen(0, "127.0.0.1", resolve));
-    const port = String((reserved.address() as { port: number }).port);
-    await new Promise((resolve) => reserved.close(resolve));
+    const [port = 0] = await freePorts(1);
     const late = await createIdentity(seedOf("late"));
     const atA = watch(a);
     a.setPeers([{ id: late.id, address: `/ip4/127.0.0.1/tcp/${port}` }]);
-    await eventually(() => ended(a, "dial-failed") >= 3);
+    await expect.poll(() => ended(a, "dial-failed")).toBeGreaterThanOrEqual(3);
     const found = await join("late", { listen: `/ip4/127.0.0.1/tcp/${port}` });
     found.setPeers([{ id: a.self, address: null }]);
     await atA.connected(late.id);
@@ -392,12 +424,12 @@ describe("a hostile peer", () => {
     const socket = connectTls({ socket: raw, secureContext: context, rejectUnauthorized: false, servername: "" });
     socket.on("error", () => undefined);
     socket.write(hello());
-    await eventually(() => a.stats().connected === 2);
+    await expect.poll(() => a.stats().connected).toBe(2);
     // Through a second wrapper of the same descriptor: bytes that no TLS stack would send.
     socket.removeAllListeners("data");
     raw.write(Buffer.alloc(1000, 0x41));
     raw.resetAndDestroy();
-    await eventually(() => a.stats().connected === 1);
+    await expect.poll(() => a.stats().connected).toBe(1);
     await exchange();
   });
 });

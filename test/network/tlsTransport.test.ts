@@ -3,7 +3,7 @@ import { afterEach, describe, expect, it } from "vitest";
 import { keccak256, keccakHash } from "../../src/crypto/hash.ts";
 import { createTlsTransport, type TlsTransport, type TlsTransportOptions } from "../../src/network/tlsTransport.ts";
 import { PEERS_MAX, toPeerId, type Peer } from "../../src/network/transport.ts";
-import { eventually, watch } from "./watch.ts";
+import { watch } from "./watch.ts";
 
 const running: TlsTransport[] = [];
 let seeds = 0;
@@ -128,7 +128,7 @@ describe("a transport", () => {
     const { a } = await pair();
     const stranger = await join();
     stranger.setPeers([peer(a)]);
-    await eventually(() => (stranger.stats().disconnects["unknown-key"] ?? 0) > 1);
+    await expect.poll(() => stranger.stats().disconnects["unknown-key"] ?? 0).toBeGreaterThan(1);
     expect([a.stats().connected, stranger.stats().connected, a.peers().length]).toEqual([1, 0, 1]);
   });
 
@@ -145,8 +145,8 @@ describe("a transport", () => {
     const b = await join({ genesis: keccakHash(Buffer.from("other")) });
     a.setPeers([peer(b)]);
     b.setPeers([peer(a)]);
-    await eventually(() => (a.stats().disconnects["wrong-genesis"] ?? 0) > 0);
-    await eventually(() => (b.stats().disconnects["wrong-genesis"] ?? 0) > 0);
+    await expect.poll(() => a.stats().disconnects["wrong-genesis"] ?? 0).toBeGreaterThan(0);
+    await expect.poll(() => b.stats().disconnects["wrong-genesis"] ?? 0).toBeGreaterThan(0);
     expect(a.stats().connected + b.stats().connected).toBe(0);
     expect(a.peers()[0]?.lastDisconnect).toBe("wrong-genesis");
   });

@@ -39,7 +39,3 @@ export function watch(transport: Transport) {
     disconnected: (id: PeerId) => until(() => !transport.peers().some((peer) => peer.id === id && peer.connected)),
   };
 }
-
-export async function eventually(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise((resolve) => setTimeout(resolve, 5));
-}

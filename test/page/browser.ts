@@ -3,13 +3,12 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { sleep, systemClock } from "../../src/runtime/clock.ts";
+import { until } from "../support/until.ts";
 
 /** A minimal DevTools protocol client that drives a real Chromium the way a visitor would. */
 
 const NAMES = ["chromium", "chromium-browser", "google-chrome"];
 const UNTIL_MS = 60_000;
-const POLL_MS = 100;
 const TAB_STOPS_MAX = 100;
 /** Evaluates to the focused control's markup if it has no outline or is off the page. */
 const HIDDEN_FOCUS = `{
@@ -20,7 +19,7 @@ const HIDDEN_FOCUS = `{
   e === document.body || isVisible ? undefined : e.outerHTML;
 }`;
 
-/** Undefined if there is none on PATH. `npm test` then skips the page, but `npm run test:page` fails. */
+/** Undefined if there is none on PATH. `npm run test:system` then skips the page, but `npm run test:page` fails. */
 export const chromium = NAMES.find((name) => spawnSync(name, ["--version"]).status === 0);
 if (chromium === undefined && process.env["CREMA_REQUIRE_CHROMIUM"] !== undefined) {
   throw new Error("these tests need Chromium on PATH");
@@ -200,17 +199,12 @@ async function openTab(
     return fieldsOf(answer["result"])["value"];
   }
 
-  async function until(what: string, expression: string): Promise<void> {
-    const deadline = systemClock.monotonicMs() + UNTIL_MS;
-    // Evaluation can fail during navigation.
-    while ((await evaluate(expression).catch(() => false)) !== true) {
-      if (systemClock.monotonicMs() > deadline) {
-        const shown = await evaluate("document.body.innerText.slice(0, 3000)");
-        throw new Error(
-          `timed out after a minute waiting for: ${what}. The page shows:\n${String(shown)}\n${problems.join("\n")}`,
-        );
-      }
-      await sleep(systemClock, POLL_MS);
+  async function untilTrue(what: string, expression: string): Promise<void> {
+    try {
+      await until(what, async () => (await evaluate(expression)) === true, UNTIL_MS);
+    } catch (cause) {
+      const shown = await evaluate("document.body.innerText.slice(0, 3000)");
+      throw new Error(`the page shows:\n${String(shown)}\n${problems.join("\n")}`, { cause });
     }
   }
 
@@ -222,7 +216,7 @@ async function openTab(
   async function control(name: string, within: string): Promise<string> {
     const all = `[...document.querySelectorAll(${JSON.stringify(`${within} button, ${within} a, ${within} summary`)})]`;
     const called = `(e) => [e.innerText.trim(), e.innerText.trim().split("\\n")[0], e.ariaLabel].includes(${JSON.stringify(name)}) && !e.disabled && e.checkVisibility()`;
-    await until(`there is ${name} to click`, `${all}.some(${called})`);
+    await untilTrue(`there is ${name} to click`, `${all}.some(${called})`);
     return `${all}.find(${called})`;
   }
 
@@ -244,11 +238,11 @@ async function openTab(
     problems,
     requests,
     evaluate,
-    until,
+    until: untilTrue,
     painted,
     resize,
     press,
-    see: (text) => until(`“${text}” is shown`, `document.body.innerText.includes(${JSON.stringify(text)})`),
+    see: (text) => untilTrue(`“${text}” is shown`, `document.body.innerText.includes(${JSON.stringify(text)})`),
     click: async (name, within = "body") => {
       await evaluate(`${await control(name, within)}.click()`);
     },
@@ -267,7 +261,7 @@ async function openTab(
     type: async (selector, text) => {
       // A field in a dialog exists before the dialog opens, and cannot be focused until then.
       const focus = `(e) => e !== null && (e.focus(), e.select(), document.activeElement === e)`;
-      await until(`${selector} has the focus`, `(${focus})(document.querySelector(${JSON.stringify(selector)}))`);
+      await untilTrue(`${selector} has the focus`, `(${focus})(document.querySelector(${JSON.stringify(selector)}))`);
       await send("Input.insertText", { text });
     },
     close: async () => {

@@ -26,8 +26,8 @@ import { payRewards, prepareStakingDemo } from "../../src/localnet/visitors.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import { Height, NamespaceId } from "../../src/protocol/scalars.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
-import { sleep, systemClock } from "../../src/runtime/clock.ts";
 import { startPrunedL1 } from "../l1/prunedL1.ts";
+import { until } from "../support/until.ts";
 import { chromium, startBrowser, type Browser, type Tab } from "./browser.ts";
 import { finalize, forgeNetwork, forgeResponses, forgeWorker, inWorker, secretKeysOf } from "./forgery.ts";
 
@@ -36,11 +36,13 @@ import { finalize, forgeNetwork, forgeResponses, forgeWorker, inWorker, secretKe
 const OPTIONS = { blocks: undefined, json: true, chaos: false, validators: 4, dataDir: undefined, timeoutSeconds: 0 };
 const START_MS = 300_000;
 const UNBONDING_SECONDS = 10;
-const DOWNLOADS_MAX = 20;
+const DOWNLOAD_MS = 10_000;
 const ROLLUP = NamespaceId(901_001n);
 const PHONE = { width: 390, height: 800 };
 const DESKTOP = { width: 1280, height: 900 };
 const FAST_POLLING = `{ const real = setTimeout; globalThis.setTimeout = (run, ms) => real(run, Math.min(ms, 500)); }`;
+/** Whether every animation that has an end has reached it. */
+const IS_STILL = `document.getAnimations().every((each) => each.playState !== "running" || each.effect.getTiming().iterations === Infinity)`;
 /** The directory for screenshots. If unset, none are taken. */
 const PICTURES = process.env["CREMA_PICTURES"];
 
@@ -129,7 +131,9 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
     // The feed stops in an effect, which runs after the next paint.
     await tab.painted();
     const before = await heightShown();
-    await sleep(systemClock, 1_500);
+    const client = await network.client(0);
+    const paused = (await client.status()).height;
+    await until("three more blocks are final", async () => (await client.status()).height >= paused + 3n);
     expect(await heightShown()).toBe(before);
     await tab.activate("Resume");
     await tab.until("blocks go on", `document.querySelector("#say a")?.innerText !== "${String(before)}"`);
@@ -141,7 +145,8 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
       for (const text of ["Verified in your browser", "Ethereum is up to date", "Resume"]) await other.see(text);
       await other.until("the feed has stopped", `asked.includes("stopFollowing")`);
       await other.evaluate("void (asked.length = 0)");
-      await sleep(systemClock, 1_200);
+      // Timers fire in order, and none is longer than these, so every poll that was due has run by then.
+      for (let round = 0; round < 2; round++) await other.evaluate("new Promise((done) => setTimeout(done, 60_000))");
       expect(await other.evaluate(`asked.filter((name) => name === "checkpoint" || name === "feed")`)).toEqual([]);
       await other.click("Resume");
       await other.until("polling goes on", `asked.includes("checkpoint") && asked.includes("feed")`);
@@ -188,19 +193,15 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
       const make = URL.createObjectURL;
       URL.createObjectURL = (blob) => make((globalThis.saved = blob));
     }`);
-    for (let attempt = 1; ; attempt++) {
+    await until("a downloaded proof is accepted on L1", async () => {
+      await tab.evaluate("void (globalThis.saved = undefined)");
       await tab.activate("Download proof");
-      await sleep(systemClock, 1_000);
-      const text = await tab.evaluate("globalThis.saved?.text()");
-      try {
-        const { confirmationVerifier, arguments: proof } = proofFile.parse(JSON.parse(String(text)));
-        const verifier = new Contract(confirmationVerifier, contractInterface("ConfirmationVerifier"), provider);
-        await verifier.getFunction("verifyTransaction").staticCall(...proof);
-        return;
-      } catch (error) {
-        if (attempt === DOWNLOADS_MAX) throw error;
-      }
-    }
+      const text = await until("the file is saved", () => tab.evaluate("globalThis.saved?.text()"), DOWNLOAD_MS);
+      const { confirmationVerifier, arguments: proof } = proofFile.parse(JSON.parse(String(text)));
+      const verifier = new Contract(confirmationVerifier, contractInterface("ConfirmationVerifier"), provider);
+      await verifier.getFunction("verifyTransaction").staticCall(...proof);
+      return true;
+    });
   }
 
   async function newestBlockListed(): Promise<string | undefined> {
@@ -633,7 +634,7 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
       // The previous screen is not busy either, so wait until it has been replaced.
       await tab.painted();
       await tab.until(`${screen} is there`, `document.querySelector("main [aria-busy]") === null`);
-      await sleep(systemClock, 300);
+      await tab.until("nothing is fading in", IS_STILL);
       for (const theme of ["light", "dark"]) {
         await tab.evaluate(`void (document.documentElement.dataset.theme = "${theme}")`);
         for (const width of theme === "light" ? [320, 390, 800, 1280] : [390, 1280]) {

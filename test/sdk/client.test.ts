@@ -82,7 +82,7 @@ describe("submission", () => {
     };
     const careful = await cluster.client({ fetch, submitTo: 2 });
     const submission = careful.submit(NAMESPACE, Uint8Array.of(1));
-    while (asked.length < 2) await new Promise((resolve) => setTimeout(resolve, 1));
+    await expect.poll(() => asked.length, { interval: 1 }).toBeGreaterThanOrEqual(2);
     await cluster.closeNode(0);
     expect(await finalizing(submission)).toMatchObject({ namespace: NAMESPACE });
     expect(asked.toSorted()).toEqual(cluster.endpoints.toSorted());
@@ -286,8 +286,7 @@ describe("following", () => {
         if (heights.length === 2) controller.abort();
       }
     })();
-    while (cluster.node.subscribers() === cluster.endpoints.length)
-      await new Promise((resolve) => setTimeout(resolve, 5));
+    await expect.poll(() => cluster.node.subscribers()).not.toBe(cluster.endpoints.length);
     await cluster.node.finalize();
     await cluster.node.finalize();
     await watching;
@@ -393,7 +392,7 @@ describe("outages", () => {
     const patient = await cluster.client({ fetch, onPoll, openStream: null, limits: { pollMs: 5 } });
     const following = patient.follow(NAMESPACE, { from: Height(1n) });
     const first = following.next();
-    while (asked.length < 6) await new Promise((resolve) => setTimeout(resolve, 5));
+    await expect.poll(() => asked.length).toBeGreaterThanOrEqual(6);
     away = false;
     expect((await first).value).toMatchObject({ header: { height: 1n } });
     expect([polls[0], polls.at(-1)]).toEqual(["EndpointsError", undefined]);

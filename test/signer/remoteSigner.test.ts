@@ -1,5 +1,5 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { connect, createServer, type AddressInfo } from "node:net";
+import { connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect as connectTls } from "node:tls";
@@ -9,6 +9,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { keyHash } from "../../src/crypto/bls.ts";
 import { createNativeBls } from "../../src/crypto/blsNative.ts";
 import { keccakHash } from "../../src/crypto/hash.ts";
+import { freePorts } from "../../src/localnet/ports.ts";
 import { createIdentity } from "../../src/network/certificate.ts";
 import { CommitteeId, Epoch, View } from "../../src/protocol/scalars.ts";
 import * as Vote from "../../src/protocol/Vote.ts";
@@ -55,13 +56,7 @@ let listener: SignerListener;
 let isResumeAllowed: boolean;
 const nodes: RemoteKeys[] = [];
 
-async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
-  const { port } = server.address() as AddressInfo;
-  await new Promise((resolve) => server.close(resolve));
-  return port;
-}
+const freePort = async (): Promise<number> => (await freePorts(1))[0] ?? 0;
 
 /** An in-process stand-in for the signer process. */
 async function serve(address: SignerAddress): Promise<void> {
@@ -93,11 +88,11 @@ async function stop(): Promise<void> {
   await keys.close();
 }
 
-function node(address: SignerAddress, of = genesis): RemoteKeys {
+function node(address: SignerAddress, of = genesis, logger = silentLogger): RemoteKeys {
   const connecting = {
     clock: systemClock,
     random: systemRandom,
-    logger: silentLogger,
+    logger,
     genesis: of,
     isReady: () => true,
   };
@@ -106,12 +101,8 @@ function node(address: SignerAddress, of = genesis): RemoteKeys {
   return remote;
 }
 
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await sleep(systemClock, 5);
-}
-
 async function signerOf(remote: RemoteKeys): Promise<Signer> {
-  await until(() => remote.signers().length > 0);
+  await expect.poll(() => remote.signers().length).toBeGreaterThan(0);
   const [signer] = remote.signers();
   if (signer === undefined) throw new Error("no key");
   return signer;
@@ -165,7 +156,7 @@ describe("a remote signer", () => {
     const signer = await signerOf(node(address));
     expect(await signer.observe(notarize(7n))).toBe(false);
     expect(await codeOf(signer, notarize(8n))).toBe("disabled");
-    await until(() => signer.refusalIn(Epoch(1n))?.code === "disabled");
+    await expect.poll(() => signer.refusalIn(Epoch(1n))?.code).toBe("disabled");
   });
 
   it("SIGN-11: signs a resume only once it is allowed at the signer, and re-signs it without asking", async () => {
@@ -178,7 +169,7 @@ describe("a remote signer", () => {
     isResumeAllowed = false;
     expect(await codeOf(signer, resume)).toBe("signed");
     expect(await codeOf(signer, { ...resume, epoch: Epoch(10n) })).toBe("unconfirmed");
-    await until(() => signer.resumed()?.epoch === 9n);
+    await expect.poll(() => signer.resumed()?.epoch).toBe(9n);
   });
 
   it("SIGN-10: has one active node, and fails over immediately when it disconnects", async () => {
@@ -193,7 +184,7 @@ describe("a remote signer", () => {
     let changes = 0;
     second.onChange(() => (changes += 1));
     first.close();
-    await until(() => !second.isStandby());
+    await expect.poll(() => second.isStandby()).toBe(false);
     expect(changes).toBe(1);
     expect([await codeOf(two, notarize(1n, B)), await codeOf(two, notarize(2n))]).toEqual(["contradiction", "signed"]);
   });
@@ -235,18 +226,22 @@ describe("a remote signer", () => {
     await serve(address);
     const signer = await signerOf(node(address));
     await stop();
-    await until(() => signer.refusalIn(Epoch(1n))?.code === "unreachable");
+    await expect.poll(() => signer.refusalIn(Epoch(1n))?.code).toBe("unreachable");
     expect(await codeOf(signer, notarize(1n))).toBe("unreachable");
     await serve(address);
-    await until(() => signer.refusalIn(Epoch(1n)) === undefined);
+    await expect.poll(() => signer.refusalIn(Epoch(1n))).toBeUndefined();
     expect(await codeOf(signer, notarize(1n))).toBe("signed");
   });
 
   it("is rejected if it belongs to a different network", async () => {
     const address = await signerAddress(join(directory, "signer.sock"), undefined);
     await serve(address);
-    const remote = node(address, A);
-    await sleep(systemClock, 300);
+    const reasons: unknown[] = [];
+    const remote = node(address, A, {
+      ...silentLogger,
+      error: (_message, fields) => void reasons.push(fields?.["reason"]),
+    });
+    await expect.poll(() => reasons).toContainEqual(expect.stringContaining("a different network"));
     expect([remote.signers(), remote.isStandby(), remote.isReachable()]).toEqual([[], true, false]);
   });
 
@@ -309,13 +304,16 @@ describe("a remote signer", () => {
   it("closes connections that send invalid messages, and limits the number of nodes", async () => {
     const path = join(directory, "signer.sock");
     await serve(await signerAddress(path, undefined));
-    const open = (): { readonly closed: Promise<unknown>; readonly send: (text: string) => void } => {
+    const open = () => {
       const socket = connect(path);
-      readFrames(socket, MESSAGE_BYTES_MAX, () => undefined);
+      let frames = 0;
+      readFrames(socket, MESSAGE_BYTES_MAX, () => void frames++);
       socket.on("error", () => undefined);
       return {
         closed: new Promise((resolve) => socket.once("close", resolve)),
-        send: (text) => {
+        isAnswered: () => frames > 0,
+        isOpen: () => !socket.destroyed,
+        send: (text: string) => {
           writeFrame(socket, Buffer.from(text));
         },
       };
@@ -333,10 +331,10 @@ describe("a remote signer", () => {
       await connection.closed;
     }
     const many = Array.from({ length: NODES_MAX }, open);
-    await sleep(systemClock, 50);
+    many.forEach(({ send }, index) => send(JSON.stringify({ type: "alive", node: `node ${index}`, isReady: true })));
+    await expect.poll(() => many.every(({ isAnswered }) => isAnswered())).toBe(true);
     await open().closed;
-    const ended = await Promise.race([...many.map(({ closed }) => closed), sleep(systemClock, 50).then(() => "none")]);
-    expect(ended).toBe("none");
+    expect(many.filter(({ isOpen }) => isOpen())).toHaveLength(NODES_MAX);
   });
 
   it("stays reachable during a flood of unauthenticated connections", async () => {

@@ -62,10 +62,6 @@ function subscribe(query = "") {
 /** The API holds one subscription of its own, for requests that wait for a transaction. */
 const streams = (): number => node.subscribers() - 1;
 
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise((resolve) => setTimeout(resolve, 2));
-}
-
 describe("stream", () => {
   it("API-5: resumes from any height and continues live, in order and without gaps", async () => {
     for (let i = 0; i < 5; i++) await node.finalize(i !== 2);
@@ -83,7 +79,7 @@ describe("stream", () => {
     await node.finalize();
     const subscriber = subscribe();
     await subscriber.opened;
-    await until(() => streams() === 1);
+    await expect.poll(streams).toBe(1);
     await new Promise((resolve) => setImmediate(resolve));
     await node.finalize();
     await subscriber.received(1);
@@ -96,10 +92,10 @@ describe("stream", () => {
     await start({ subscribersMax: 2 });
     const [first, second] = [subscribe(), subscribe()];
     await Promise.all([first.opened, second.opened]);
-    await until(() => streams() === 2);
+    await expect.poll(streams).toBe(2);
     expect(await subscribe().refused).toBe(503);
     first.socket.close();
-    await until(() => streams() === 1);
+    await expect.poll(streams).toBe(1);
     const third = subscribe();
     await third.opened;
     second.socket.close();
@@ -113,7 +109,7 @@ describe("stream", () => {
     await first.opened;
     expect(await subscribe().refused).toBe(503);
     first.socket.close();
-    await until(() => streams() === 0);
+    await expect.poll(streams).toBe(0);
     const second = subscribe();
     await second.opened;
     second.socket.close();
@@ -131,7 +127,7 @@ describe("stream", () => {
     await once(subscriber.socket, "pong");
     for (let frame = 0; frame < 10_000; frame++) subscriber.socket.pong();
     expect(await subscriber.closed).toBe(1006);
-    await until(() => streams() === 0);
+    await expect.poll(streams).toBe(0);
   });
 
   it("disconnects all subscribers when the node stops", async () => {
@@ -139,7 +135,7 @@ describe("stream", () => {
     await subscriber.opened;
     await api.close();
     expect(await subscriber.closed).toBeGreaterThan(0);
-    await until(() => node.subscribers() === 0);
+    await expect.poll(() => node.subscribers()).toBe(0);
   });
 });
 
@@ -184,11 +180,11 @@ describe("one subscriber", () => {
     const { socket, sent, deliver, leave } = slowSocket();
     const context = { queries: node.queries, clock: systemClock, metrics, sendTimeoutMs: 60_000 };
     const serving = serveSubscriber(context, socket, Height(1n));
-    await until(() => sent.length === 1);
+    await expect.poll(() => sent.length).toBe(1);
     for (let i = 0; i < 20; i++) await node.finalize();
     expect(sent).toHaveLength(1);
     deliver();
-    await until(() => sent.length === 2);
+    await expect.poll(() => sent.length).toBe(2);
     leave();
     await serving;
     expect(streams()).toBe(0);
@@ -200,7 +196,7 @@ describe("one subscriber", () => {
     const timers: (() => void)[] = [];
     const clock = { ...systemClock, setTimer: (_ms: number, fire: () => void) => (timers.push(fire), () => undefined) };
     const serving = serveSubscriber({ queries: node.queries, clock, metrics, sendTimeoutMs: 5 }, socket, Height(1n));
-    await until(() => timers.length === 1);
+    await expect.poll(() => timers.length).toBe(1);
     timers[0]?.();
     await serving;
     expect(events).toEqual(["terminate"]);

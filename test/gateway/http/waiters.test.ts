@@ -57,15 +57,11 @@ async function serve(clock: Clock = systemClock): Promise<Served> {
   return { node, url, submit, lookups: () => lookups };
 }
 
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await new Promise((resolve) => setTimeout(resolve, 1));
-}
-
 describe("a submission that waits", () => {
   it("gets a proof of finality, even if it is a duplicate", async () => {
     const { node, submit, lookups } = await serve();
     const answers = [submit(), submit()];
-    await until(() => lookups() >= 3);
+    await expect.poll(lookups).toBeGreaterThanOrEqual(3);
     await node.finalize();
     for (const answer of await Promise.all(answers)) {
       expect(answer.status).toBe(200);
@@ -97,11 +93,11 @@ describe("a submission that waits", () => {
     const { node, submit, lookups } = await serve();
     const leaving = new AbortController();
     const answer = submit(leaving.signal);
-    await until(() => lookups() === 1);
+    await expect.poll(lookups).toBe(1);
     leaving.abort();
     await expect(answer).rejects.toThrow("abort");
     // Closing the connection wakes the request for one last lookup.
-    await until(() => lookups() === 2);
+    await expect.poll(lookups).toBe(2);
     await node.finalize();
     await node.finalize();
     expect(lookups()).toBe(2);
@@ -111,9 +107,9 @@ describe("a submission that waits", () => {
 it("a client can wait for a transaction that has not been submitted yet", async () => {
   const { node, url, submit, lookups } = await serve();
   const place = fetch(`${url}/${awaited.hash}?wait=true`);
-  await until(() => lookups() === 1);
+  await expect.poll(lookups).toBe(1);
   const answer = submit();
-  await until(() => lookups() === 2);
+  await expect.poll(lookups).toBe(2);
   await node.finalize();
   expect(await (await place).json()).toEqual({ kind: "finalized", height: "1", index: 0 });
   expect((await answer).status).toBe(200);

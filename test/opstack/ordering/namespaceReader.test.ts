@@ -1,3 +1,5 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
+
 import { afterEach, beforeAll, describe, expect, it } from "vitest";
 
 import { fromHex } from "../../../src/codec/hex.ts";
@@ -117,7 +119,8 @@ describe("reading the namespace for blocks", () => {
   it("reads no more than a minute ahead, and continues from there", async () => {
     const reader = open();
     const window = await reader.windowFor({ timestamp: NOW + 10n }, signal);
-    await new Promise((resolve) => setTimeout(resolve, 50));
+    // The fake client needs no I/O, so the reader has gone as far as it will by the next turn of the event loop.
+    await nextTurn();
     expect(window.readToMs).toBe((NOW + 71n) * 1_000n);
     expect((await reader.windowFor({ timestamp: NOW + 100n }, signal)).readToMs).toBeGreaterThan((NOW + 99n) * 1_000n);
   });
@@ -125,9 +128,8 @@ describe("reading the namespace for blocks", () => {
   it("waits until it has read everything that the block must include, or until the caller aborts", async () => {
     const control = new AbortController();
     const waiting = open().windowFor({ timestamp: NOW + BigInt(SECONDS) + 1n }, control.signal);
-    setTimeout(() => {
-      control.abort(new Error("too late"));
-    }, 50);
+    await nextTurn();
+    control.abort(new Error("too late"));
     await expect(waiting).rejects.toThrow("too late");
   });
 });

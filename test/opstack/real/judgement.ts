@@ -4,7 +4,8 @@ import { z } from "zod";
 
 import { percentile } from "../../../src/localnet/chainWatch.ts";
 import type { ChainSet } from "../../../src/localnet/opStack/chain.ts";
-import { until, type Stage } from "./world.ts";
+import { until } from "../../support/until.ts";
+import { type Stage } from "./world.ts";
 
 /** The period in which a scenario's fault was active, on this process's clock. */
 export interface Span {

@@ -11,13 +11,14 @@ import type { ChainOptions, ChainSet } from "../../../src/localnet/opStack/chain
 import { toHex } from "../../../src/codec/hex.ts";
 import { NamespaceId } from "../../../src/protocol/scalars.ts";
 import { systemRandom } from "../../../src/runtime/random.ts";
+import { until } from "../../support/until.ts";
 import { createCable } from "./cable.ts";
 import { deposit } from "./deposits.ts";
 import { startEngine, type Lie } from "./engine.ts";
 import { steadyOf } from "./judgement.ts";
 import { checkBlocks, orderByCommittee } from "./ordering.ts";
 import { buildsWrongBlocks, forgesDeposit, hurries, refusesBlocks } from "./lies.ts";
-import { blocks, until, type Stage } from "./world.ts";
+import { blocks, type Stage } from "./world.ts";
 
 /** Marks the part of a scenario in which the fault is active. */
 export type During = (act: () => Promise<void>) => Promise<void>;

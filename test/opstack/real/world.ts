@@ -1,5 +1,3 @@
-import { setTimeout as delay } from "node:timers/promises";
-
 import type { Wallet } from "ethers";
 
 import type { Binaries } from "../../../src/localnet/opStack/binaries.ts";
@@ -23,6 +21,7 @@ import { toHash } from "../../../src/crypto/hash.ts";
 import { begin } from "../../../src/opstack/chain/confirmedChain.ts";
 import { readChain } from "../../../src/opstack/chain/readChain.ts";
 import { Height, NamespaceId } from "../../../src/protocol/scalars.ts";
+import { until } from "../../support/until.ts";
 import { allowDeposits } from "./deposits.ts";
 
 /** A Crema network, and an L1 for OP Stack chains. */
@@ -56,7 +55,6 @@ export const CHAIN_IDS = [901_001, 901_002, 901_003, 901_004];
 const VALIDATORS = 4;
 const USERS = 4;
 const REST_MS = 250;
-const POLL_MS = 25;
 
 export async function raiseWorld(
   base: Pick<World, "processes" | "binaries" | "layout" | "say">,
@@ -77,16 +75,6 @@ export async function raiseWorld(
   const l1 = await startChainL1(processes, layout);
   await allowDeposits(l1);
   return { ...base, network, l1 };
-}
-
-/** Waits for a condition, and describes it in the error on timeout. */
-export async function until(what: string, holds: () => boolean | Promise<boolean>, timeoutMs = 60_000): Promise<void> {
-  const deadline = performance.now() + timeoutMs;
-  while (!(await holds())) {
-    if (performance.now() > deadline)
-      throw new Error(`timed out after ${String(timeoutMs / 1_000)} s waiting until ${what}`);
-    await delay(POLL_MS);
-  }
 }
 
 export async function openStage(world: World, chainId: number, changes: Partial<ChainOptions> = {}): Promise<Stage> {

@@ -144,7 +144,7 @@ describe("swaps", () => {
     const hasPublished = async (): Promise<boolean> => (await client.status()).mempool.transactions > 0;
     expect(await hasPublished()).toBe(false);
     while (node.chain.tip.header.height < above) await node.finalize();
-    while (!(await hasPublished())) await new Promise((resolve) => setTimeout(resolve, 10));
+    await expect.poll(hasPublished).toBe(true);
     await node.finalize();
     expect(await publishing).toBe(true);
     expect((await swapOutcome(client, network, terms)).call).toBe("release");
