@@ -45,6 +45,7 @@ export default defineConfig({
     testTimeout: 120_000,
     hookTimeout: 120_000,
     expect: { poll: { timeout: 60_000, interval: 10 } },
+    globalSetup: "test/support/oncePerRun.ts",
     pool: "forks",
     // One more than the cores of a small machine, since much of the time is spent waiting for L1 and for timers.
     maxWorkers: 3,
