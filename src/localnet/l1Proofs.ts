@@ -5,9 +5,10 @@ import { confirmationVerifierAt } from "../l1/contracts.ts";
 import type { AddressBook } from "../l1/deployment/addressBook.ts";
 import { sleep, systemClock } from "../runtime/clock.ts";
 import { messageOf } from "../runtime/errors.ts";
-import type { Client, TransactionProofOnL1 } from "../sdk/client.ts";
+import type { Client } from "../sdk/client.ts";
 import { SdkError } from "../sdk/errors.ts";
 import type { CheckpointSource } from "../sdk/l1/checkpointSource.ts";
+import type { TransactionProofOnL1 } from "../sdk/l1/l1Proof.ts";
 import { StartError } from "./options.ts";
 import type { Rollup, UserTransaction } from "./rollup.ts";
 

@@ -4,17 +4,18 @@ import type { Bls } from "../crypto/bls.ts";
 import type { Hash } from "../crypto/hash.ts";
 import type { Confirmation } from "../lightclient/confirmation.ts";
 import type { FinalizedHeader } from "../lightclient/finalizedHeader.ts";
-import type * as L1Proofs from "../lightclient/l1Proofs.ts";
-import type { NamespaceProof } from "../lightclient/proofs.ts";
 import type * as Committee from "../protocol/Committee.ts";
-import type * as Header from "../protocol/Header.ts";
 import type { CommitteeId, Epoch, Height, NamespaceId } from "../protocol/scalars.ts";
 import type { Clock } from "../runtime/clock.ts";
 import type { OpenStream } from "./blocks/blockWaiter.ts";
+import type { FollowNamespaceOptions, FollowOptions } from "./blocks/follow.ts";
+import type { NamespaceContent, VerifiedBlock } from "./blocks/verifiedBlock.ts";
 import type { CallOptions } from "./deadline.ts";
 import type { CheckpointSource } from "./l1/checkpointSource.ts";
+import type { NamespaceProofOnL1, TransactionProofOnL1 } from "./l1/l1Proof.ts";
 import type { EthereumTransaction, TransactionSigner } from "./transactions/ethereum.ts";
 import type { ClientLease } from "./transactions/lease.ts";
+import type { Queued, Submission } from "./transactions/submit.ts";
 import type { EvidencePage, HandoverPage, HandoverQuery, Status, TransactionPlace } from "./transport/endpoints.ts";
 import type { Fetch } from "./transport/transport.ts";
 import type { CommitteeSource } from "./trust/committees.ts";
@@ -27,75 +28,6 @@ export interface Network {
   readonly stakeTable: Hex;
   readonly epochLength: bigint;
 }
-
-export interface FollowOptions {
-  /** The height to start from. Defaults to the next block. */
-  readonly from?: Height;
-  readonly signal?: AbortSignal;
-}
-
-export interface FollowNamespaceOptions extends FollowOptions {
-  /** Skips blocks with no transactions in the namespace, except for the latest block. Skipped blocks are still verified. */
-  readonly skipsEmpty?: boolean;
-}
-
-/** A final transaction. */
-export interface Submission {
-  readonly namespace: NamespaceId;
-  readonly hash: Hash;
-  /** The proof of finality, which the client has verified. */
-  readonly confirmation: Confirmation;
-}
-
-/** A transaction that an endpoint has accepted. `repeated` means that it was submitted before. */
-export interface Queued {
-  readonly namespace: NamespaceId;
-  readonly hash: Hash;
-  readonly repeated: boolean;
-}
-
-/** A verified final block. */
-export interface VerifiedBlock {
-  readonly hash: Hash;
-  readonly header: Header.Header;
-  /** The finalization that proves it: its own, or that of a later block. */
-  readonly finalized: FinalizedHeader;
-}
-
-/** All of a namespace's transactions in one block, verified to be complete. */
-export interface NamespaceContent extends VerifiedBlock {
-  readonly namespace: NamespaceId;
-  readonly transactions: readonly NamespaceTransaction[];
-  readonly proof: NamespaceProof;
-  /** Whether the reader has caught up, because the endpoint had no later block. Not verified. */
-  readonly isNewest: boolean;
-}
-
-export interface NamespaceTransaction {
-  readonly hash: Hash;
-  /** Position among the namespace's transactions in this block. */
-  readonly index: number;
-  readonly envelope: Uint8Array;
-  /** The bytes that were submitted. */
-  readonly data: Uint8Array;
-}
-
-/** Arguments of `ConfirmationVerifier.verifyTransaction`, in order. */
-export interface TransactionProofOnL1 {
-  readonly block: L1Proofs.BlockProof;
-  readonly namespace: L1Proofs.NamespaceProof;
-  readonly transaction: L1Proofs.TransactionProof;
-}
-
-/** Arguments of `ConfirmationVerifier.verifyAllTransactions`, or of `verifyAbsence`. */
-export type NamespaceProofOnL1 =
-  | {
-      readonly kind: "present";
-      readonly block: L1Proofs.BlockProof;
-      readonly namespace: L1Proofs.NamespaceProof;
-      readonly transactions: readonly Hex[];
-    }
-  | { readonly kind: "absent"; readonly block: L1Proofs.BlockProof; readonly absence: L1Proofs.AbsenceProof };
 
 /**
  * Submits transactions, and reads what the committee has confirmed. Endpoints are not trusted: the results of `submit`,

@@ -1,21 +1,11 @@
 /** The public interface of the npm package. This is the project's only barrel file. */
 export { createClient, ENDPOINTS_MAX } from "./createClient.ts";
 export { defaultClientLimits } from "./client.ts";
-export type {
-  Client,
-  ClientLimits,
-  ClientOptions,
-  FollowNamespaceOptions,
-  FollowOptions,
-  NamespaceContent,
-  NamespaceProofOnL1,
-  NamespaceTransaction,
-  Network,
-  Queued,
-  Submission,
-  TransactionProofOnL1,
-  VerifiedBlock,
-} from "./client.ts";
+export type { Client, ClientLimits, ClientOptions, Network } from "./client.ts";
+export type { FollowNamespaceOptions, FollowOptions } from "./blocks/follow.ts";
+export type { NamespaceContent, NamespaceTransaction, VerifiedBlock } from "./blocks/verifiedBlock.ts";
+export type { Queued, Submission } from "./transactions/submit.ts";
+export type { NamespaceProofOnL1, TransactionProofOnL1 } from "./l1/l1Proof.ts";
 export { leaseWithKey, submitterOf, type ClientLease } from "./transactions/lease.ts";
 export type { CallOptions } from "./deadline.ts";
 export {
@@ -34,7 +24,7 @@ export {
   type AdvanceArguments,
   type RemoteArguments,
   type RemoteArgumentsOptions,
-} from "./l1/remoteArguments.ts";
+} from "./remoteArguments.ts";
 export {
   readKeyFiles,
   type InstallArguments,

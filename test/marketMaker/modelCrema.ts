@@ -6,7 +6,7 @@ import * as HandoverIndex from "../../src/protocol/HandoverIndex.ts";
 import { CommitteeId, Epoch, Height, View, type NamespaceId } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
-import type { NamespaceContent, NamespaceTransaction } from "../../src/sdk/client.ts";
+import type { NamespaceContent, NamespaceTransaction } from "../../src/sdk/blocks/verifiedBlock.ts";
 import { bls, genesis } from "../support/chain.ts";
 
 const SIGNATURE = bls.sign(new Uint8Array(32).fill(7), new Uint8Array(32));

@@ -15,8 +15,9 @@ import {
 import { NamespaceId } from "../../protocol/scalars.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import type { Logger } from "../../runtime/logger.ts";
-import type { Client, Queued } from "../../sdk/client.ts";
+import type { Client } from "../../sdk/client.ts";
 import { SdkError } from "../../sdk/errors.ts";
+import type { Queued } from "../../sdk/transactions/submit.ts";
 import { hex, quantity } from "../payload.ts";
 import { isPublic } from "../proxy/publicMethods.ts";
 import { gasShare } from "./order.ts";

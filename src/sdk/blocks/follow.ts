@@ -7,25 +7,31 @@ import * as Header from "../../protocol/Header.ts";
 import { Height, type NamespaceId } from "../../protocol/scalars.ts";
 import * as Transaction from "../../protocol/Transaction.ts";
 import type { Clock } from "../../runtime/clock.ts";
-import type {
-  ClientOptions,
-  FollowNamespaceOptions,
-  NamespaceContent,
-  NamespaceTransaction,
-  VerifiedBlock,
-} from "../client.ts";
 import { isTransient, VerificationError } from "../errors.ts";
 import * as Endpoints from "../transport/endpoints.ts";
 import { proveHeader, withFreshAnchor, type ProofReader } from "../trust/finality.ts";
 import { requireProven } from "../trust/trust.ts";
 import type { BlockWaiter } from "./blockWaiter.ts";
+import type { NamespaceContent, NamespaceTransaction, VerifiedBlock } from "./verifiedBlock.ts";
+
+export interface FollowOptions {
+  /** The height to start from. Defaults to the next block. */
+  readonly from?: Height;
+  readonly signal?: AbortSignal;
+}
+
+export interface FollowNamespaceOptions extends FollowOptions {
+  /** Skips blocks with no transactions in the namespace, except for the latest block. Skipped blocks are still verified. */
+  readonly skipsEmpty?: boolean;
+}
 
 export interface Follower extends ProofReader {
   readonly openWaiter: () => BlockWaiter;
   readonly clock: Clock;
   /** How long an iterator keeps retrying if no endpoint responds. */
   readonly outageTimeoutMs: number;
-  readonly onPoll?: ClientOptions["onPoll"];
+  /** See `ClientOptions.onPoll`. */
+  readonly onPoll?: ((failure: Error | undefined) => void) | undefined;
 }
 
 /** The next height to fetch, and the hash of its parent. */

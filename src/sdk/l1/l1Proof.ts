@@ -1,16 +1,33 @@
-import { toHex } from "../../codec/hex.ts";
+import { toHex, type Hex } from "../../codec/hex.ts";
 import type { Hash } from "../../crypto/hash.ts";
 import * as Checkpoint from "../../lightclient/checkpoint.ts";
 import type { Confirmation } from "../../lightclient/confirmation.ts";
 import * as L1Proofs from "../../lightclient/l1Proofs.ts";
 import * as Header from "../../protocol/Header.ts";
 import type { Height } from "../../protocol/scalars.ts";
-import type { NamespaceContent, NamespaceProofOnL1, TransactionProofOnL1 } from "../client.ts";
+import type { NamespaceContent } from "../blocks/verifiedBlock.ts";
 import { NotCheckpointedError, VerificationError } from "../errors.ts";
 import * as Endpoints from "../transport/endpoints.ts";
 import type { Transport } from "../transport/transport.ts";
 import { historyPath } from "../trust/finality.ts";
 import { CheckpointsUnknownError, type CheckpointSource } from "./checkpointSource.ts";
+
+/** Arguments of `ConfirmationVerifier.verifyTransaction`, in order. */
+export interface TransactionProofOnL1 {
+  readonly block: L1Proofs.BlockProof;
+  readonly namespace: L1Proofs.NamespaceProof;
+  readonly transaction: L1Proofs.TransactionProof;
+}
+
+/** Arguments of `ConfirmationVerifier.verifyAllTransactions`, or of `verifyAbsence`. */
+export type NamespaceProofOnL1 =
+  | {
+      readonly kind: "present";
+      readonly block: L1Proofs.BlockProof;
+      readonly namespace: L1Proofs.NamespaceProof;
+      readonly transactions: readonly Hex[];
+    }
+  | { readonly kind: "absent"; readonly block: L1Proofs.BlockProof; readonly absence: L1Proofs.AbsenceProof };
 
 export async function proveTransaction(
   transport: Transport,

@@ -4,11 +4,25 @@ import type { NamespaceId } from "../../protocol/scalars.ts";
 import * as Transaction from "../../protocol/Transaction.ts";
 import { sleep, type Clock } from "../../runtime/clock.ts";
 import { backoffMs, type Backoff } from "../../runtime/retry.ts";
-import type { Queued, Submission } from "../client.ts";
 import { BusyError, hasCode, isBusy, isTransient, PendingError, ProblemError, VerificationError } from "../errors.ts";
 import * as Endpoints from "../transport/endpoints.ts";
 import { confirmation, requireConfirmed, unlessUnavailable, type Confirmer } from "./confirmation.ts";
 import { SubmissionWindow } from "./window.ts";
+
+/** A final transaction. */
+export interface Submission {
+  readonly namespace: NamespaceId;
+  readonly hash: Hash;
+  /** The proof of finality, which the client has verified. */
+  readonly confirmation: Confirmation;
+}
+
+/** A transaction that an endpoint has accepted. `repeated` means that it was submitted before. */
+export interface Queued {
+  readonly namespace: NamespaceId;
+  readonly hash: Hash;
+  readonly repeated: boolean;
+}
 
 export interface Submitter extends Confirmer {
   /** How long to keep retrying if no endpoint accepts the transaction. */

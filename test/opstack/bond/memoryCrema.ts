@@ -2,8 +2,10 @@ import * as Header from "../../../src/protocol/Header.ts";
 import { Height } from "../../../src/protocol/scalars.ts";
 import type { CremaBlock } from "../../../src/rollup/input.ts";
 import { Notifier } from "../../../src/runtime/notifier.ts";
-import type { Client, NamespaceContent, Submission } from "../../../src/sdk/client.ts";
+import type { NamespaceContent } from "../../../src/sdk/blocks/verifiedBlock.ts";
+import type { Client } from "../../../src/sdk/client.ts";
 import { EndpointsError } from "../../../src/sdk/errors.ts";
+import type { Submission } from "../../../src/sdk/transactions/submit.ts";
 import { cremaBlock } from "../../rollup/toyRollup.ts";
 
 /** An in-memory Crema namespace. Every submission is final in the next block. */

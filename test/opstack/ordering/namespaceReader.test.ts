@@ -10,7 +10,8 @@ import { Height, NamespaceId } from "../../../src/protocol/scalars.ts";
 import { systemClock, type Clock } from "../../../src/runtime/clock.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
 import { aborted } from "../../../src/runtime/timeLimit.ts";
-import type { Client, NamespaceContent } from "../../../src/sdk/client.ts";
+import type { NamespaceContent } from "../../../src/sdk/blocks/verifiedBlock.ts";
+import type { Client } from "../../../src/sdk/client.ts";
 import { CHAIN_ID, NOW, signed, terms, wallet } from "./candidates.ts";
 
 const SECONDS = 150;

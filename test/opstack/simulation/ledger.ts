@@ -7,8 +7,10 @@ import * as HeaderModule from "../../../src/protocol/Header.ts";
 import { Height, type NamespaceId } from "../../../src/protocol/scalars.ts";
 import type { Clock } from "../../../src/runtime/clock.ts";
 import { Notifier } from "../../../src/runtime/notifier.ts";
-import type { FollowNamespaceOptions, NamespaceContent, Submission } from "../../../src/sdk/client.ts";
+import type { FollowNamespaceOptions } from "../../../src/sdk/blocks/follow.ts";
+import type { NamespaceContent } from "../../../src/sdk/blocks/verifiedBlock.ts";
 import type { CallOptions } from "../../../src/sdk/deadline.ts";
+import type { Submission } from "../../../src/sdk/transactions/submit.ts";
 import type { Scheduler } from "../../simulation/virtualTime.ts";
 
 /** The part of the SDK that sidecars use. */

@@ -2,7 +2,8 @@ import { describe, expect, it } from "vitest";
 
 import { Height } from "../../../src/protocol/scalars.ts";
 import { aborted } from "../../../src/runtime/timeLimit.ts";
-import type { Client, NamespaceContent } from "../../../src/sdk/client.ts";
+import type { NamespaceContent } from "../../../src/sdk/blocks/verifiedBlock.ts";
+import type { Client } from "../../../src/sdk/client.ts";
 import type { EpochReader } from "../../../src/sdk/swaps/epochReader.ts";
 import { readEpoch } from "../../../src/sdk/swaps/readEpoch.ts";
 

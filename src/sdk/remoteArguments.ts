@@ -1,24 +1,24 @@
 import type { Provider } from "ethers";
 
-import type { FinalizationQuery } from "../../api/history.ts";
-import type { Hash } from "../../crypto/hash.ts";
-import { installArguments, type InstallArguments, type KeyFile } from "../../l1/lightClient/installation.ts";
+import type { FinalizationQuery } from "../api/history.ts";
+import type { Hash } from "../crypto/hash.ts";
+import { installArguments, type InstallArguments, type KeyFile } from "../l1/lightClient/installation.ts";
 import {
   adoptArguments,
   learnArguments,
   proveClient,
   type AdoptArguments,
   type LearnArguments,
-} from "../../l1/lightClient/remoteLightClient.ts";
-import type { L1Request } from "../../l1/lightClient/storageProof.ts";
-import * as Checkpoint from "../../lightclient/checkpoint.ts";
-import * as L1Proofs from "../../lightclient/l1Proofs.ts";
-import type { Header } from "../../protocol/Header.ts";
-import type { CommitteeId, Height } from "../../protocol/scalars.ts";
-import type { Client } from "../client.ts";
-import { SdkError } from "../errors.ts";
-import type { CommitteeSource } from "../trust/committees.ts";
-import type { L1Reader } from "./l1Provider.ts";
+} from "../l1/lightClient/remoteLightClient.ts";
+import type { L1Request } from "../l1/lightClient/storageProof.ts";
+import * as Checkpoint from "../lightclient/checkpoint.ts";
+import * as L1Proofs from "../lightclient/l1Proofs.ts";
+import type { Header } from "../protocol/Header.ts";
+import type { CommitteeId, Height } from "../protocol/scalars.ts";
+import type { Client } from "./client.ts";
+import { SdkError } from "./errors.ts";
+import type { L1Reader } from "./l1/l1Provider.ts";
+import type { CommitteeSource } from "./trust/committees.ts";
 
 /** Data needed by a light client on another chain is not available from L1 or the nodes. */
 export class RemoteArgumentsError extends SdkError {
