@@ -25,9 +25,11 @@ export function forgeResponses(responses: Readonly<Record<string, unknown>>): st
 
 /** Returns a tab script that runs `prelude` in the worker, before the worker's own code. */
 export function inWorker(prelude: string): string {
-  // The page starts its worker from a blob.
+  // The page starts its worker from a blob. It also reads responses through blobs, which must stay as they are.
   return `globalThis.Blob = class extends Blob {
-    constructor(parts, options) { super([${JSON.stringify(prelude)}, ...parts], options); }
+    constructor(parts, options) {
+      super(options?.type === "text/javascript" ? [${JSON.stringify(prelude)}, ...parts] : parts, options);
+    }
   }`;
 }
 
