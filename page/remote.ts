@@ -1,5 +1,6 @@
-import type { WorkerMethods, FromWorker, ToWorker } from "./chain/worker.ts";
+import { messageOf } from "../src/runtime/errors.ts";
 import type { Choices, PublicNetwork } from "./chain/network.ts";
+import type { WorkerMethods, FromWorker, ToWorker } from "./chain/worker.ts";
 import { Failure } from "./store.ts";
 
 /** The worker's methods, as async functions on the main thread. */
@@ -29,10 +30,9 @@ export function startWorker(code: string, askWallet: AskWallet): Remote {
           post({ wallet: data.wallet, result });
         },
         (error: unknown) => {
-          post({
-            wallet: data.wallet,
-            error: error instanceof Error ? error.message : "the wallet rejected the request",
-          });
+          // Some wallets reject with a plain object, which has no readable text.
+          const reason = error instanceof Error ? error : "the wallet rejected the request";
+          post({ wallet: data.wallet, error: messageOf(reason) });
         },
       );
       return;

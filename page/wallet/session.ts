@@ -1,5 +1,6 @@
 import type { PageMessage, View } from "../../src/api/walletMessages.ts";
 import { urlBelow } from "../../src/http/httpAddress.ts";
+import { sendRequest } from "../../src/http/request.ts";
 import { createStore } from "../store.ts";
 
 /** The state sent by the command. Undefined until its first message. */
@@ -9,6 +10,8 @@ export const isLost = createStore(false);
 
 /** The base URL, which ends with this page's access token. */
 const ADDRESS = location.origin + location.pathname;
+const TIMEOUT_MS = 60_000;
+const ANSWER_BYTES_MAX = 64 * 1024;
 
 export function listen(): void {
   const source = new EventSource(urlBelow(ADDRESS, "/view"));
@@ -28,6 +31,7 @@ export function listen(): void {
 export async function tell(message: PageMessage): Promise<void> {
   const body = JSON.stringify(message);
   const headers = { "content-type": "application/json" };
-  const answer = await fetch(urlBelow(ADDRESS, "/messages"), { method: "POST", headers, body });
-  if (!answer.ok) throw new Error(await answer.text());
+  const url = urlBelow(ADDRESS, "/messages");
+  const answer = await sendRequest({ url, body, headers, timeoutMs: TIMEOUT_MS, responseBytesMax: ANSWER_BYTES_MAX });
+  if (!answer.isOk) throw new Error(answer.text());
 }

@@ -1,4 +1,5 @@
 import type { CancelTimer, Clock } from "../../runtime/clock.ts";
+import { backoffMs, type Backoff } from "../../runtime/retry.ts";
 
 /** A request to one endpoint. */
 export interface Attempt {
@@ -55,7 +56,8 @@ export function race<T>(options: RaceOptions<T>): Promise<Outcome<T>> {
   const running = new Map<string, Running>();
   const failures: Failure[] = [];
   /** Doubles with each slow endpoint. If they are all slow, they are overloaded, and more requests would make it worse. */
-  let { patienceMs } = options;
+  const patience: Backoff = { firstMs: options.patienceMs, maxMs: Infinity };
+  let slowEndpoints = 0;
   let cancelPatience: CancelTimer = () => undefined;
 
   return new Promise((resolve) => {
@@ -75,13 +77,14 @@ export function race<T>(options: RaceOptions<T>): Promise<Outcome<T>> {
 
     function watch(attempt: Attempt): void {
       const before = attempt.received;
+      const patienceMs = backoffMs(patience, slowEndpoints + 1);
       cancelPatience = clock.setTimer(patienceMs, () => {
         if (attempt.received - before >= patienceMs * BYTES_PER_MS_MIN) {
           watch(attempt);
           return;
         }
         options.onSlow(attempt.endpoint);
-        patienceMs *= 2;
+        slowEndpoints++;
         askNext();
       });
     }
