@@ -1,6 +1,7 @@
-import { parseUnits } from "ethers";
+import { parseUnits } from "ethers/utils";
 
 import type { Hex } from "../codec/hex.ts";
+import { hexPattern } from "../codec/schemas.ts";
 import {
   FieldError,
   readConfig,
@@ -21,7 +22,7 @@ const TAKERS_MAX = 1_000;
 export const PRICE_DECIMALS = 18;
 
 const address = (value: string): Hex => {
-  if (!/^0x[0-9a-fA-F]{40}$/.test(value)) throw new FieldError("expected 0x and 40 hexadecimal digits");
+  if (!hexPattern({ bytes: 20 }).test(value)) throw new FieldError("expected 0x and 40 hexadecimal digits");
   return `0x${value.slice(2).toLowerCase()}`;
 };
 

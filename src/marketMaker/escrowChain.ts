@@ -2,6 +2,7 @@ import { MaxUint256 } from "ethers";
 import * as z from "zod";
 
 import type { Hex } from "../codec/hex.ts";
+import { quantity } from "../codec/schemas.ts";
 import { ConfigError } from "../config/configTable.ts";
 import type { Hash } from "../crypto/hash.ts";
 import { callFor, type RpcClient } from "../http/rpcClient.ts";
@@ -20,7 +21,7 @@ import {
   type LegState,
   type Swap,
 } from "../sdk/swaps/contract.ts";
-import { integer, Sender, type Account, type Call } from "./sender.ts";
+import { Sender, type Account, type Call } from "./sender.ts";
 
 export interface EscrowChainPorts {
   readonly name: string;
@@ -38,7 +39,7 @@ export interface Side {
   readonly leg: 0 | 1;
 }
 
-const blockSchema = z.looseObject({ hash: z.string(), number: integer, baseFeePerGas: integer.default(0n) });
+const blockSchema = z.looseObject({ hash: z.string(), number: quantity, baseFeePerGas: quantity.default(0n) });
 
 /** The selector is cached because ethers recomputes it for every call that it encodes. */
 const STATE_OF = expectPresent(SWAPS_ABI.getFunction("stateOf"), "a function of Swaps").selector;
@@ -138,7 +139,7 @@ export class EscrowChain {
     const block = await callFor(rpc, blockSchema, "eth_getBlockByNumber", ["latest", false]);
     if (block.hash === this.#head.hash) return undefined;
     // Read the nonce first, so that the other reads reflect every transaction below it.
-    const nonce = Number(await callFor(rpc, integer, "eth_getTransactionCount", [wallet.address, "latest"]));
+    const nonce = Number(await callFor(rpc, quantity, "eth_getTransactionCount", [wallet.address, "latest"]));
     const tokens = [...this.#balances.keys()];
     const calls: Call[] = [
       ...sides.map(({ id, leg }) => ({
@@ -149,14 +150,14 @@ export class EscrowChain {
       ...this.#clientCalls,
     ];
     const [ether, answers] = await Promise.all([
-      callFor(rpc, integer, "eth_getBalance", [wallet.address, "latest"]),
+      callFor(rpc, quantity, "eth_getBalance", [wallet.address, "latest"]),
       this.#callAll(calls),
     ]);
-    const values = z.array(integer).parse(answers.slice(0, -1));
+    const values = z.array(quantity).parse(answers.slice(0, -1));
     this.#ether = ether;
     this.#isClientLive = values.at(-1) === 1n;
     // The committee is the third word of the state.
-    this.#committee = integer.parse(`0x${String(answers.at(-1)).slice(2 + 2 * 64, 2 + 3 * 64)}`);
+    this.#committee = quantity.parse(`0x${String(answers.at(-1)).slice(2 + 2 * 64, 2 + 3 * 64)}`);
     for (const [i, token] of tokens.entries()) this.#balances.set(token, values[sides.length + i] ?? 0n);
     this.#head = {
       hash: block.hash,
@@ -205,14 +206,14 @@ export class EscrowChain {
   }
 
   async #read(to: Hex, name: string, values: readonly unknown[]): Promise<bigint> {
-    return callFor(this.#ports.rpc, integer, "eth_call", [this.#call(to, name, values), "latest"]);
+    return callFor(this.#ports.rpc, quantity, "eth_call", [this.#call(to, name, values), "latest"]);
   }
 }
 
 /** Connects to the escrow and its light client. Throws `ConfigError` if the escrow does not exist. */
 export async function openEscrowChain(ports: EscrowChainPorts): Promise<EscrowChain> {
   const { rpc, escrow, name } = ports;
-  const chainId = await callFor(rpc, integer, "eth_chainId", []);
+  const chainId = await callFor(rpc, quantity, "eth_chainId", []);
   const call = { to: escrow, data: SWAPS_ABI.encodeFunctionData("LIGHT_CLIENT") };
   const lightClient = String(await rpc.call("eth_call", [call, "latest"]));
   if (lightClient.length !== 66) throw new ConfigError([`chains: there is no Swaps contract at ${escrow} on ${name}`]);

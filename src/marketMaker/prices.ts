@@ -2,8 +2,7 @@ import { readFile } from "node:fs/promises";
 
 import * as z from "zod";
 
-import { readBoundedText } from "../http/boundedBody.ts";
-import { requestTo } from "../http/httpAddress.ts";
+import { sendRequest } from "../http/request.ts";
 import type { Problems } from "../program/problems.ts";
 import { sleep, type Clock } from "../runtime/clock.ts";
 import { reasonOf } from "../runtime/errors.ts";
@@ -75,7 +74,7 @@ export class PriceFeed {
     if (source === null) return;
     while (!signal.aborted) {
       try {
-        this.#known = feedSchema.parse(JSON.parse(await readSource(source, signal)));
+        this.#known = feedSchema.parse(JSON.parse(await readSource(source, clock, signal)));
         this.#check(pairs);
         problems.worked(FEED);
       } catch (error) {
@@ -86,11 +85,15 @@ export class PriceFeed {
   }
 }
 
-async function readSource(source: string, signal: AbortSignal): Promise<string> {
+async function readSource(source: string, clock: Clock, signal: AbortSignal): Promise<string> {
   if (!/^https?:\/\//.test(source)) return readFile(source, "utf8");
-  const { url, headers } = requestTo(source);
-  const response = await fetch(url, { headers, signal: AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]) });
-  const text = await readBoundedText(response, FEED_BYTES_MAX);
-  if (response.ok && text !== undefined) return text;
+  const response = await sendRequest({
+    url: source,
+    timeoutMs: TIMEOUT_MS,
+    responseBytesMax: FEED_BYTES_MAX,
+    signal,
+    clock,
+  });
+  if (response.isOk) return response.text();
   throw new Error(`the price feed returned status ${String(response.status)}`);
 }

@@ -28,11 +28,6 @@ const schema = z.object({
   quotedAtMs: z.number(),
 });
 
-/** A stored record is corrupt. */
-export class RecordError extends Error {
-  override readonly name = "RecordError";
-}
-
 /** SWAP-4: stores each swap on disk from before its lock is sent until after it is settled. */
 export class SwapRecords {
   readonly #store: Store;
@@ -57,7 +52,7 @@ export class SwapRecords {
     const records: SwapRecord[] = [];
     for await (const { key, value } of this.#store.range(ALL_RECORDS)) {
       const record = decodeRecord(key, value);
-      if (record === undefined) throw new RecordError(`the record of swap ${toHex(key)} is corrupt`);
+      if (record === undefined) throw new Error(`the record of swap ${toHex(key)} is corrupt`);
       records.push(record);
     }
     return records;

@@ -3,14 +3,15 @@ import { ConfigError } from "../config/configTable.ts";
 import { createNativeBls } from "../crypto/blsNative.ts";
 import { listen } from "../http/listen.ts";
 import { createRpc } from "../http/rpcClient.ts";
-import { onceSynced, untilAnswered, type StartupPorts } from "../opstack/startup.ts";
 import { Problems } from "../program/problems.ts";
+import { onceSynced, untilAnswered, type StartupPorts } from "../program/startup.ts";
 import * as HandoverIndex from "../protocol/HandoverIndex.ts";
 import { sleep, systemClock } from "../runtime/clock.ts";
 import type { Logger } from "../runtime/logger.ts";
 import { systemRandom } from "../runtime/random.ts";
 import { aborted, isAborted } from "../runtime/timeLimit.ts";
 import { withoutRepeats } from "../runtime/withoutRepeats.ts";
+import { isTransient } from "../sdk/errors.ts";
 import { clientFromNetworkFile, readNetworkFile } from "../sdk/networkFile.ts";
 import { READING_CREMA } from "../sdk/service/cremaProblems.ts";
 import { readLeases } from "../sdk/service/leaseFile.ts";
@@ -24,7 +25,7 @@ import type { Observer } from "./observer.ts";
 import { PriceFeed } from "./prices.ts";
 import { SwapRecords } from "./records.ts";
 import type { Account } from "./sender.ts";
-import { createServer } from "./server.ts";
+import { createTakerServer } from "./server.ts";
 import { createStatusServer } from "./status.ts";
 import { openSwapStore, type SwapStore } from "./swapStore.ts";
 
@@ -107,7 +108,7 @@ async function serve(
     problems: () => (loss === undefined ? problems.all : [loss, ...problems.all]),
     isHelpless: loss !== undefined,
   });
-  const server = await createServer({
+  const server = await createTakerServer({
     pairs,
     logger: withoutRepeats(logger, clock),
     priceOf: (pair) => prices.priceOf(pair),
@@ -134,7 +135,7 @@ async function serve(
       if (opened === undefined) return;
       chains.set(chain.name, opened);
     }
-    await untilAnswered(startup, READING_CREMA, () => maker.start());
+    await untilAnswered(startup, READING_CREMA, () => maker.start(), isTransient);
     if (isAborted(signal)) return;
     hasStarted = true;
     const { httpHost: host, httpPort: port } = config;

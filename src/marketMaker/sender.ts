@@ -1,17 +1,11 @@
 import type { BaseWallet } from "ethers";
-import * as z from "zod";
 
 import type { Hex } from "../codec/hex.ts";
+import { quantity } from "../codec/schemas.ts";
 import { callFor, isRpcError, RpcRefusedError, type Rpc } from "../http/rpcClient.ts";
 import { faultOf, type RpcFault } from "../l1/rpc/rpcErrors.ts";
 import type { Logger } from "../runtime/logger.ts";
 import { withGasMargin } from "../sdk/swaps/contract.ts";
-
-/** A JSON-RPC quantity. */
-export const integer = z
-  .string()
-  .regex(/^0x[0-9a-fA-F]{1,64}$/)
-  .transform(BigInt);
 
 export interface Call {
   readonly to: Hex;
@@ -124,7 +118,7 @@ export class Sender {
 
   #estimate({ to, data }: Pick<Call, "data"> & { readonly to: string }): Promise<bigint> {
     const { rpc, wallet } = this.#ports;
-    return callFor(rpc, integer, "eth_estimateGas", [{ to, data, from: wallet.address }]);
+    return callFor(rpc, quantity, "eth_estimateGas", [{ to, data, from: wallet.address }]);
   }
 
   /** Keeps the last estimate if the node gives none. */
@@ -180,11 +174,11 @@ export class Sender {
     if (isStale) {
       this.#tipAt = sight.blockNumber;
       // Some nodes lack this method, and the tip is only an estimate anyway.
-      this.#tip = await callFor(rpc, integer, "eth_maxPriorityFeePerGas", []).catch(() => this.#tip);
+      this.#tip = await callFor(rpc, quantity, "eth_maxPriorityFeePerGas", []).catch(() => this.#tip);
     }
     if (this.#next === undefined) {
       // Transactions from before a restart may still be in the node's pool.
-      this.#next = Number(await callFor(rpc, integer, "eth_getTransactionCount", [wallet.address, "pending"]));
+      this.#next = Number(await callFor(rpc, quantity, "eth_getTransactionCount", [wallet.address, "pending"]));
     }
     if (sight.nonce > this.#next) {
       logger.error("another program is using the account", { nonce: sight.nonce, expected: this.#next });

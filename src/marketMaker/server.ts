@@ -1,10 +1,10 @@
-import rateLimit from "@fastify/rate-limit";
 import { formatUnits } from "ethers";
-import fastify, { type FastifyInstance, type FastifyReply } from "fastify";
+import type { FastifyInstance, FastifyReply } from "fastify";
 
-import { PROBLEM_MEDIA_TYPE, retryAfterSeconds } from "../http/problemDetails.ts";
-import { limitConnections } from "../http/connections.ts";
 import { allowCrossOrigin } from "../http/crossOrigin.ts";
+import { sendProblemDetails } from "../http/problemDetails.ts";
+import { limitRate } from "../http/rateLimit.ts";
+import { createServer } from "../http/server.ts";
 import type { Logger } from "../runtime/logger.ts";
 import type { Swap } from "../sdk/swaps/contract.ts";
 import { parseQuoteRequest, swapToJson, type SignedQuoteRequest } from "../sdk/swaps/quote.ts";
@@ -22,7 +22,6 @@ const BODY_BYTES_MAX = 4_096;
 const CONNECTIONS = { connectionsMax: 1_024, connectionsPerAddressMax: 256 };
 /** Requests per IP address and second. Each one costs a signature check. */
 const REQUESTS_MAX = 100;
-const ADDRESSES_MAX = 10_000;
 
 const STATUS: Readonly<Record<RefusalCode, number>> = {
   "malformed-request": 400,
@@ -38,15 +37,15 @@ const STATUS: Readonly<Record<RefusalCode, number>> = {
 };
 
 /** Creates the public API for takers. It allows cross-origin requests from browsers. */
-export async function createServer({ offer, pairs, priceOf, logger }: ServerPorts): Promise<FastifyInstance> {
-  const app = fastify({
-    bodyLimit: BODY_BYTES_MAX,
-    requestTimeout: 10_000,
-    connectionTimeout: 60_000,
-    forceCloseConnections: true,
+export async function createTakerServer({ offer, pairs, priceOf, logger }: ServerPorts): Promise<FastifyInstance> {
+  const app = createServer({
+    exposure: "public",
+    bodyBytesMax: BODY_BYTES_MAX,
+    requestTimeoutMs: 10_000,
+    silenceTimeoutMs: 60_000,
+    connections: CONNECTIONS,
   });
-  limitConnections(app.server, { ...CONNECTIONS, proxies: ["loopback"] });
-  await app.register(rateLimit, { max: REQUESTS_MAX, timeWindow: 1_000, cache: ADDRESSES_MAX });
+  await limitRate(app, { requestsMax: REQUESTS_MAX, windowMs: 1_000 });
   allowCrossOrigin(app);
 
   /** Prices are indicative and exclude the spread. */
@@ -74,17 +73,13 @@ export async function createServer({ offer, pairs, priceOf, logger }: ServerPort
 }
 
 function refuse(reply: FastifyReply, { code, message, values, retryAfterMs }: RefusalError): FastifyReply {
-  const status = STATUS[code];
-  if (retryAfterMs !== undefined) void reply.header("retry-after", retryAfterSeconds(retryAfterMs));
-  return reply
-    .code(status)
-    .type(PROBLEM_MEDIA_TYPE)
-    .send({
-      type: `urn:crema:market-maker:${code}`,
-      title: "The market maker does not offer this swap",
-      status,
-      code,
-      detail: message,
-      values: { ...values, ...(retryAfterMs !== undefined && { retryAfterMs }) },
-    });
+  const problem = {
+    type: `urn:crema:market-maker:${code}`,
+    title: "The market maker does not offer this swap",
+    status: STATUS[code],
+    code,
+    detail: message,
+    values: { ...values, ...(retryAfterMs !== undefined && { retryAfterMs }) },
+  };
+  return sendProblemDetails(reply, problem, retryAfterMs);
 }

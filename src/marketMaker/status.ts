@@ -1,7 +1,8 @@
 import { formatEther, formatUnits } from "ethers";
-import fastify, { type FastifyInstance } from "fastify";
+import type { FastifyInstance } from "fastify";
 
-import { addStatusRoutes } from "../http/statusRoutes.ts";
+import { addHealthRoutes, reportsFromStatus } from "../http/healthRoutes.ts";
+import { createServer } from "../http/server.ts";
 import type { PairConfig } from "./config.ts";
 import type { EscrowChain } from "./escrowChain.ts";
 import type { MarketMaker } from "./marketMaker.ts";
@@ -23,10 +24,10 @@ export interface StatusPorts {
 /** Creates the operator's private server for status and metrics. */
 export function createStatusServer(ports: StatusPorts): FastifyInstance {
   const { metrics, chains, isHelpless } = ports;
-  const app = fastify({ forceCloseConnections: true });
+  const app = createServer({ exposure: "local" });
   const problems = (): readonly string[] => [...new Set([...ports.problems(), ...(ports.maker()?.problems ?? [])])];
   const isReady = (): boolean => ports.maker()?.epochs.isCurrent === true && problems().length === 0;
-  addStatusRoutes(app, {
+  const reports = reportsFromStatus({
     registry: metrics.registry,
     isReady,
     isHelpless: () => isHelpless,
@@ -45,6 +46,7 @@ export function createStatusServer(ports: StatusPorts): FastifyInstance {
       };
     },
   });
+  addHealthRoutes(app, reports);
   return app;
 }
 

@@ -3,10 +3,10 @@ import * as z from "zod";
 import { fromHex } from "../codec/hex.ts";
 import { encodeRlp, rlpInteger, type RlpValue } from "../codec/rlp.ts";
 import { hashBytes, keccak256, keccakHash, type Hash } from "../crypto/hash.ts";
-import { quantity } from "../codec/schemas.ts";
+import { hexText, quantity } from "../codec/schemas.ts";
 import type { Payload } from "./payload.ts";
 
-const hex = z.string().regex(/^0x(?:[0-9a-fA-F]{2})*$/);
+const hex = hexText();
 const bytes = hex.transform((text) => fromHex(text.toLowerCase()));
 const hash = hex.length(66).transform((text) => fromHex(text.toLowerCase()));
 const integer = quantity.transform(rlpInteger);

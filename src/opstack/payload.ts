@@ -3,6 +3,7 @@ import { constants, deflateRawSync, inflateRawSync } from "node:zlib";
 import * as z from "zod";
 
 import type { Hex } from "../codec/hex.ts";
+import { hexText, quantity64 } from "../codec/schemas.ts";
 import { toHash, type Hash } from "../crypto/hash.ts";
 
 /** Maximum size of a payload as JSON. A 60-million-gas block full of calldata takes about half of this. */
@@ -10,19 +11,8 @@ export const PAYLOAD_JSON_BYTES_MAX = 16 * 1024 * 1024;
 const TRANSACTIONS_MAX = 100_000;
 
 /** Hexadecimal bytes, converted to lower case. */
-export const hex = z
-  .string()
-  .regex(/^0x(?:[0-9a-fA-F]{2})*$/)
-  .transform((text): Hex => `0x${text.slice(2).toLowerCase()}`);
-export const hash = z
-  .string()
-  .regex(/^0x[0-9a-fA-F]{64}$/)
-  .transform((text): Hash => toHash(text.toLowerCase()));
-/** At most 64 bits. */
-export const quantity = z
-  .string()
-  .regex(/^0x[0-9a-fA-F]{1,16}$/)
-  .transform(BigInt);
+export const hex = hexText().transform((text): Hex => `0x${text.slice(2).toLowerCase()}`);
+export const hash = hexText({ bytes: 32 }).transform((text): Hash => toHash(text.toLowerCase()));
 
 /**
  * The fields of an execution payload that are used. Other fields stay in the envelope and are passed on.
@@ -30,9 +20,9 @@ export const quantity = z
 const executionPayload = z.looseObject({
   parentHash: hash,
   blockHash: hash,
-  blockNumber: quantity,
-  timestamp: quantity,
-  gasLimit: quantity,
+  blockNumber: quantity64,
+  timestamp: quantity64,
+  gasLimit: quantity64,
   prevRandao: hash,
   feeRecipient: hex,
   extraData: hex,

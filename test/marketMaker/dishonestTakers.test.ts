@@ -264,7 +264,7 @@ describe("a market maker during outages", () => {
     const problems = new Problems(silentLogger, clock);
     const feed = new PriceFeed({ source: "http://127.0.0.1/", ageMaxMs: 1_000, clock, problems });
     const running = feed.run([PAIR], control.signal);
-    await vi.waitUntil(() => clock.timers() > 0);
+    await vi.waitUntil(() => feed.priceOf(PAIR) !== undefined || problems.all.length > 0);
     control.abort();
     await running;
     fetching.mockRestore();

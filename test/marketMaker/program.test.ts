@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-import { toBeHex, Wallet } from "ethers";
+import { Wallet } from "ethers";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 
 import { ConfigError } from "../../src/config/configTable.ts";
@@ -14,18 +14,24 @@ import { swapId } from "../../src/sdk/swaps/contract.ts";
 import { openDiskStore } from "../../src/storage/diskStore.ts";
 import {
   brokenService,
+  evmNode,
   fileWith,
   KEY,
   networkFile,
   refusal,
-  service,
   somePort,
   start,
+  takenPort,
   temporaryFolder,
-} from "../opstack/programWorld.ts";
+} from "../support/programWorld.ts";
 import { modelMarket } from "./market.ts";
 import { ESCROW, TOKEN } from "./modelChain.ts";
 import { recordOf, storeSwaps } from "./storedSwaps.ts";
+
+vi.mock(import("../../src/http/listen.ts"), async (original) => {
+  const { listenAtOnce } = await import("../support/listenAtOnce.ts");
+  return listenAtOnce(await original());
+});
 
 async function marketMaker({ dataDir = temporaryFolder(), rpcUrl = "", statusPort = "0" }) {
   const pair = {
@@ -53,15 +59,9 @@ async function marketMaker({ dataDir = temporaryFolder(), rpcUrl = "", statusPor
   return start((logger, signal) => runMarketMaker(config, new Wallet(KEY), logger, signal));
 }
 
-/** A node without the escrow, whose newest block has this time. */
-function nodeAt(timeMs: number): Promise<string> {
-  const head = { number: "0x1", timestamp: toBeHex(Math.floor(timeMs / 1_000)) };
-  return service((method) => ({ eth_getBlockByNumber: head, eth_chainId: "0x1", eth_call: "0x" })[method]);
-}
-
 describe("the market maker's process", () => {
   it("names a taken port's setting", async () => {
-    const error = await (await marketMaker({ statusPort: new URL(await brokenService()).port })).ended;
+    const error = await (await marketMaker({ statusPort: await takenPort() })).ended;
     expect(error).toBeInstanceOf(ConfigError);
     expect(String(error)).toContain("(statusPort): the port is in use");
   });
@@ -76,9 +76,9 @@ describe("the market maker's process", () => {
   });
 
   it("blames the setting for a missing escrow only if the node is up to date", async () => {
-    expect(await (await marketMaker({ rpcUrl: await nodeAt(Date.now()) })).ended).toBeInstanceOf(ConfigError);
+    expect(await (await marketMaker({ rpcUrl: await evmNode() })).ended).toBeInstanceOf(ConfigError);
     const statusPort = await somePort();
-    await marketMaker({ statusPort, rpcUrl: await nodeAt(1_000) });
+    await marketMaker({ statusPort, rpcUrl: await evmNode({ ageSeconds: 3_600 }) });
     await refusal(statusPort, /the endpoint of north .* no Swaps contract .* may still be syncing/);
   });
 

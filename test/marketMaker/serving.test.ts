@@ -23,7 +23,7 @@ import {
   start,
   temporaryFolder,
   WAIT,
-} from "../opstack/programWorld.ts";
+} from "../support/programWorld.ts";
 import { AMOUNT, clientOf, MAKER, rpcOf, signed, WEALTH } from "./market.ts";
 import { ESCROW, modelAccount, ModelChain, TOKEN } from "./modelChain.ts";
 import { ModelCrema } from "./modelCrema.ts";

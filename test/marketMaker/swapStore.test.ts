@@ -19,7 +19,7 @@ import { LOSS_FILE, openSwapStore } from "../../src/marketMaker/swapStore.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
 import { openDiskStore } from "../../src/storage/diskStore.ts";
-import { temporaryFolder } from "../opstack/programWorld.ts";
+import { temporaryFolder } from "../support/programWorld.ts";
 import { recordOf, storeSwaps } from "./storedSwaps.ts";
 
 /** The first five end up in a table, and the others in the log. */

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { GRACE_MS, Problems } from "../../src/program/problems.ts";
 import { REPEAT_AFTER_MS } from "../../src/runtime/withoutRepeats.ts";
 import { manualClock } from "../support/manualClock.ts";
-import { recordingLogger } from "./programWorld.ts";
+import { recordingLogger } from "../support/programWorld.ts";
 
 it("a part that flaps is logged once a minute, while the status is always current", () => {
   const [logger, clock] = [recordingLogger(), manualClock()];

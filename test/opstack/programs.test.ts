@@ -17,11 +17,10 @@ import { readTagsConfig } from "../../src/opstack/tags/config.ts";
 import { runTags } from "../../src/opstack/tags/run.ts";
 import { NamespaceId } from "../../src/protocol/scalars.ts";
 import { nodeFileSystem } from "../../src/storage/nodeFileSystem.ts";
-import { runCommand } from "../support/runCommand.ts";
-import { readRecording } from "./checks/recorded.ts";
 import {
   ADDRESS,
   brokenService,
+  evmNode,
   fileWith,
   KEY,
   networkFile,
@@ -29,36 +28,27 @@ import {
   service,
   somePort,
   start,
+  takenPort,
   temporaryFolder,
   WAIT,
-} from "./programWorld.ts";
+} from "../support/programWorld.ts";
+import { runCommand } from "../support/runCommand.ts";
+import { readRecording } from "./checks/recorded.ts";
 
 type Flags = Readonly<Record<string, string>>;
 
-// The retries for a taken port have their own test, and would only make these slow.
 vi.mock(import("../../src/http/listen.ts"), async (original) => {
-  const real = await original();
-  const setTimer = (_delayMs: number, callback: () => void) => {
-    setImmediate(callback);
-    return (): void => undefined;
-  };
-  const listen: typeof real.listen = (app, address) => real.listen(app, address, { setTimer });
-  return { ...real, listen };
+  const { listenAtOnce } = await import("../support/listenAtOnce.ts");
+  return listenAtOnce(await original());
 });
 
 const key = bondKey(new Wallet(KEY));
 const signatory = { address: key.address, namespace: NamespaceId(901n) };
 const l2 = (): Promise<string> => service((method) => (method === "eth_chainId" ? "0x385" : undefined));
 
-/** An L1 node whose newest block is `ageSeconds` old. */
-function l1({ hasBond = true, ageSeconds = 0 } = {}): Promise<string> {
+function l1WithBond(): Promise<string> {
   let calls = 0;
-  return service((method) => {
-    if (method === "eth_getBlockByNumber")
-      return { number: "0x1", timestamp: toBeHex(Math.floor(Date.now() / 1_000) - ageSeconds) };
-    if (method !== "eth_call") return "0x1";
-    return hasBond ? toBeHex(calls++ % 2 === 0 ? key.address : 901, 32) : "0x";
-  });
+  return evmNode({ call: () => toBeHex(calls++ % 2 === 0 ? key.address : 901, 32) });
 }
 
 async function sidecar(changes: Flags = {}) {
@@ -82,7 +72,7 @@ async function signer(changes: Flags = {}) {
   const flags = {
     network: await networkFile(),
     owner: KEY,
-    l1Url: await l1(),
+    l1Url: await l1WithBond(),
     l2Url: await l2(),
     bond: ADDRESS,
     bondKeyFile: "bond.key",
@@ -123,7 +113,7 @@ describe("a port that is taken", () => {
     ["op-order", "enginePort", ordering],
     ["op-tags", "port", tags],
   ])("is a configuration error of %s that names %s", async (_name, setting, run) => {
-    const error = await (await run({ [setting]: new URL(await brokenService()).port })).ended;
+    const error = await (await run({ [setting]: await takenPort() })).ended;
     expect(error).toBeInstanceOf(ConfigError);
     expect(String(error)).toContain(`, ${setting}): the port is in use`);
   });
@@ -131,7 +121,7 @@ describe("a port that is taken", () => {
   it("does not leave the sidecar's other server open, which would keep the process alive", async () => {
     const rpcPort = await somePort();
     await (
-      await sidecar({ rpcPort, peerPort: new URL(await brokenService()).port })
+      await sidecar({ rpcPort, peerPort: await takenPort() })
     ).ended;
     await expect(fetch(`http://127.0.0.1:${rpcPort}/status`)).rejects.toThrow("fetch failed");
   });
@@ -199,9 +189,9 @@ describe("op-signer", () => {
   });
 
   it("blames the setting for a missing bond only if the L1 node is up to date", async () => {
-    expect(await (await signer({ l1Url: await l1({ hasBond: false }) })).ended).toBeInstanceOf(ConfigError);
+    expect(await (await signer({ l1Url: await evmNode() })).ended).toBeInstanceOf(ConfigError);
     const httpPort = await somePort();
-    await signer({ httpPort, l1Url: await l1({ hasBond: false, ageSeconds: 3_600 }) });
+    await signer({ httpPort, l1Url: await evmNode({ ageSeconds: 3_600 }) });
     await refusal(httpPort, /no SequencerBond .* may still be syncing/);
   });
 

@@ -1,6 +1,6 @@
 import * as z from "zod";
 
-import { readSidecarStatus } from "../../http/statusDocument.ts";
+import { readSidecarStatus } from "../../opstack/statusDocument.ts";
 import { setExitCode } from "../../program/exit.ts";
 import { print } from "../../program/terminal.ts";
 import { EXIT_FAILURE } from "../../runtime/exitCode.ts";

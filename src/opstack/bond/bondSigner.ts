@@ -1,15 +1,17 @@
 import * as z from "zod";
 
 import type { Hex } from "../../codec/hex.ts";
+import { quantity64 } from "../../codec/schemas.ts";
 import type { Hash } from "../../crypto/hash.ts";
 import { callFor, isRpcError, type Rpc } from "../../http/rpcClient.ts";
 import { GRACE_MS, Problems } from "../../program/problems.ts";
 import * as Statement from "../../rollup/Statement.ts";
 import { DATA_BLOCKS_MAX } from "../../rollup/withSequencer.ts";
-import { sleep, type Clock } from "../../runtime/clock.ts";
+import type { Clock } from "../../runtime/clock.ts";
 import type { Logger } from "../../runtime/logger.ts";
 import { Notifier } from "../../runtime/notifier.ts";
 import type { Random } from "../../runtime/random.ts";
+import { retryUntilAborted, type Backoff, type RetryOptions } from "../../runtime/retry.ts";
 import type { NamespaceContent } from "../../sdk/blocks/verifiedBlock.ts";
 import type { Client } from "../../sdk/client.ts";
 import { SdkError } from "../../sdk/errors.ts";
@@ -17,12 +19,12 @@ import { READING_CREMA } from "../../sdk/service/cremaProblems.ts";
 import { begin, type Chain } from "../chain/confirmedChain.ts";
 import * as Entry from "../chain/entry.ts";
 import { startHeight, readChain, type Start } from "../chain/readChain.ts";
-import { hash, quantity } from "../payload.ts";
+import { hash } from "../payload.ts";
 import { Backlog, type Refusal, type Waiting } from "./backlog.ts";
 import { encodeCopy, payloadIn } from "./blockData.ts";
 import type { SigningRecord } from "./signingRecord.ts";
 
-const RETRY_MS = 1_000;
+const BACKOFF: Backoff = { firstMs: 1_000, maxMs: 1_000 };
 /** Crema produces at least one block per second. An endpoint that lags by more than this may be hiding that a block was abandoned. */
 export const ENDPOINT_LAG_MS_MAX = 60_000;
 /** BOND-5: data older than this is resubmitted. The margin leaves time for the statement to become final. */
@@ -85,7 +87,7 @@ export interface BondSignerPorts {
 }
 
 const l1Block = z.object({ hash }).nullable();
-const l2Block = z.object({ number: quantity, hash, timestamp: quantity });
+const l2Block = z.object({ number: quantity64, hash, timestamp: quantity64 });
 
 /**
  * Signs and submits a statement for each confirmed block, in order. It reads the confirmed chain itself, so no sidecar can make
@@ -115,13 +117,8 @@ export class BondSigner {
 
   /** Runs until the signal aborts. Rejects if it is no longer safe to sign, for example with `KeyInUseError`. */
   async run(signal: AbortSignal): Promise<void> {
-    while (!signal.aborted) {
-      try {
-        await this.#follow(signal);
-      } catch (error) {
-        await this.#retry(isRpcError(error) ? L2 : READING_CREMA, error, signal);
-      }
-    }
+    const retries = this.#retries(signal, L2, READING_CREMA);
+    while (!signal.aborted) await retryUntilAborted(retries, () => this.#follow(signal));
   }
 
   /** Runs the reader and the signing loop concurrently until either one exits. */
@@ -140,12 +137,15 @@ export class BondSigner {
     if (failed !== undefined) throw failed.reason;
   }
 
-  /** Waits before another attempt, or throws the error if it is not temporary. */
-  async #retry(part: string, error: unknown, signal: AbortSignal): Promise<void> {
-    if (signal.aborted) return;
-    if (!(error instanceof SdkError) && !isRpcError(error)) throw error;
-    this.#problems.failed(part, error);
-    await sleep(this.#ports.clock, RETRY_MS, signal);
+  /** Only the failures of nodes are retried. They are reported as `rpcPart` or `cremaPart`, depending on the node. */
+  #retries(signal: AbortSignal, rpcPart: string, cremaPart: string): RetryOptions & { readonly signal: AbortSignal } {
+    return {
+      clock: this.#ports.clock,
+      signal,
+      backoff: BACKOFF,
+      isTransient: (error) => error instanceof SdkError || isRpcError(error),
+      onFailure: (error) => this.#problems.failed(isRpcError(error) ? rpcPart : cremaPart, error),
+    };
   }
 
   /** Starts at the last signed block, whose statement may have been lost, or at the safe head if that is lower. */
@@ -202,22 +202,22 @@ export class BondSigner {
   }
 
   async #signAll(signal: AbortSignal): Promise<void> {
-    while (!signal.aborted) {
-      const { next } = this.#backlog;
-      if (next === undefined || !this.#isEndpointFresh()) {
-        if (this.#backlog.first === undefined) for (const part of [CHECKING, SUBMITTING]) this.#problems.worked(part);
-        await this.#changed.wait({ signal });
-        continue;
-      }
-      try {
-        if (!(await this.#hasOrigin(next, signal))) continue;
-        this.#problems.worked(CHECKING);
-        await this.#state(next, signal);
-        this.#problems.worked(SUBMITTING);
-      } catch (error) {
-        await this.#retry(isRpcError(error) ? CHECKING : SUBMITTING, error, signal);
-      }
+    const retries = this.#retries(signal, CHECKING, SUBMITTING);
+    while (!signal.aborted) await retryUntilAborted(retries, () => this.#signNext(signal));
+  }
+
+  /** Signs the next block if one is ready, and otherwise waits for a change. */
+  async #signNext(signal: AbortSignal): Promise<void> {
+    const { next } = this.#backlog;
+    if (next === undefined || !this.#isEndpointFresh()) {
+      if (this.#backlog.first === undefined) for (const part of [CHECKING, SUBMITTING]) this.#problems.worked(part);
+      await this.#changed.wait({ signal });
+      return;
     }
+    if (!(await this.#hasOrigin(next, signal))) return;
+    this.#problems.worked(CHECKING);
+    await this.#state(next, signal);
+    this.#problems.worked(SUBMITTING);
   }
 
   #isEndpointFresh(): boolean {

@@ -1,11 +1,12 @@
 import type { Hex } from "../../codec/hex.ts";
+import { hexPattern } from "../../codec/schemas.ts";
 import { FieldError, readConfig, type Sources, type Table, type Values } from "../../config/configTable.ts";
 import { optional, port, text } from "../../config/fieldParsers.ts";
 import { LEASE_RELATION, SHARED_FIELDS } from "../../program/sharedSettings.ts";
 import { SIDECAR_FIELDS } from "../sidecar/config.ts";
 
 const address = (value: string): Hex => {
-  if (!/^0x[0-9a-fA-F]{40}$/.test(value)) throw new FieldError("expected 0x and 40 hexadecimal digits");
+  if (!hexPattern({ bytes: 20 }).test(value)) throw new FieldError("expected 0x and 40 hexadecimal digits");
   return `0x${value.slice(2).toLowerCase()}`;
 };
 

@@ -1,13 +1,15 @@
 import { AbiCoder, getAddress, id, type BaseWallet } from "ethers";
-import fastify from "fastify";
 
 import { fromHex, toHex, type Hex } from "../../codec/hex.ts";
+import { quantity64 } from "../../codec/schemas.ts";
 import { ConfigError } from "../../config/configTable.ts";
 import { createNativeBls } from "../../crypto/blsNative.ts";
+import { addHealthRoutes, reportsFromStatus } from "../../http/healthRoutes.ts";
 import { listen } from "../../http/listen.ts";
 import { callFor, createRpc, type Rpc } from "../../http/rpcClient.ts";
-import { addStatusRoutes } from "../../http/statusRoutes.ts";
+import { createServer } from "../../http/server.ts";
 import { Problems } from "../../program/problems.ts";
+import { onceSynced, untilAnswered, type StartupPorts } from "../../program/startup.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
 import * as Statement from "../../rollup/Statement.ts";
 import { systemClock } from "../../runtime/clock.ts";
@@ -19,8 +21,7 @@ import { READING_CREMA } from "../../sdk/service/cremaProblems.ts";
 import { readLeases } from "../../sdk/service/leaseFile.ts";
 import { nodeFileSystem } from "../../storage/nodeFileSystem.ts";
 import { isLost, ProtectionRecordError } from "../../storage/recordFiles.ts";
-import { hex, quantity } from "../payload.ts";
-import { onceSynced, untilAnswered, type StartupPorts } from "../startup.ts";
+import { hex } from "../payload.ts";
 import { Backlog } from "./backlog.ts";
 import { BondSigner, KeyInUseError, L2, type BondKey, type BondObserver } from "./bondSigner.ts";
 import type { SignerConfig } from "./config.ts";
@@ -58,8 +59,8 @@ export async function runBondSigner(
     signed: running?.record.signed ?? { number: undefined, hash: undefined },
     nowMs: clock.wallMs(),
   });
-  const app = fastify({ requestTimeout: 30_000, forceCloseConnections: true });
-  addStatusRoutes(app, {
+  const app = createServer({ exposure: "private" });
+  const reports = reportsFromStatus({
     registry: metrics.registry,
     isReady: () => isReady(state(), failing()),
     isHelpless: () => state().backlog.refused !== undefined,
@@ -69,6 +70,7 @@ export async function runBondSigner(
       return { status: describe(now, failing()), signed: now.signed.number?.toString(), problems: failing() };
     },
   });
+  addHealthRoutes(app, reports);
 
   const ended = new AbortController();
   const signal = AbortSignal.any([stop, ended.signal]);
@@ -82,7 +84,7 @@ export async function runBondSigner(
       port: config.httpPort,
       settings: "httpHost, httpPort",
     });
-    const chainId = await untilAnswered(startup, L2, () => callFor(l2, quantity, "eth_chainId", [], { signal }));
+    const chainId = await untilAnswered(startup, L2, () => callFor(l2, quantity64, "eth_chainId", [], { signal }));
     if (chainId === undefined) return;
     await untilAnswered(startup, L1, () => checkBond(l1, config.bond, key.address, chainId, startup));
     if (isAborted(signal)) return;

@@ -3,6 +3,7 @@ import { decodeAll } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
 import { hashBytes, hashFromBytes, ZERO_HASH, type Hash } from "../../crypto/hash.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
+import { messageOf } from "../../runtime/errors.ts";
 import type { FileSystem } from "../../storage/fileSystem.ts";
 import {
   createRecordFiles,
@@ -118,7 +119,7 @@ async function newest(log: WriteAheadLog, directory: string): Promise<Loaded | u
   try {
     return last && decode(last);
   } catch (error) {
-    throw new ProtectionRecordError("corrupt", directory, error instanceof Error ? error.message : String(error));
+    throw new ProtectionRecordError("corrupt", directory, messageOf(error));
   }
 }
 

@@ -4,9 +4,12 @@ import { dirname } from "node:path";
 import * as z from "zod";
 
 import { fromHex, toHex } from "../../codec/hex.ts";
+import { toJson } from "../../codec/json.ts";
 import { isHash, keccakHash, toHash, type Hash } from "../../crypto/hash.ts";
 import * as Header from "../../protocol/Header.ts";
 import { Height } from "../../protocol/scalars.ts";
+import { codeOf } from "../../runtime/errors.ts";
+import { Serial } from "../../runtime/serial.ts";
 import { inForceOf, type Chain, type ConfirmedChain } from "./confirmedChain.ts";
 import * as Entry from "./entry.ts";
 import type { ReadStep, Start } from "./readChain.ts";
@@ -63,7 +66,7 @@ export class Checkpoints {
   #all: readonly Checkpoint[];
   /** The state before the Crema block that is being read. */
   #before: ConfirmedChain | undefined;
-  #saving: Promise<void> = Promise.resolve();
+  readonly #saves = new Serial();
 
   private constructor(file: string, chain: Chain, all: readonly Checkpoint[]) {
     this.#file = file;
@@ -105,7 +108,7 @@ export class Checkpoints {
 
   async #save(): Promise<void> {
     const text = encode(this.#chain, this.#all);
-    const saving = this.#saving.then(async () => {
+    await this.#saves.run(async () => {
       const [file, temporary] = [this.#file, `${this.#file}.new`];
       await mkdir(dirname(file), { recursive: true });
       // Neither name may be blocked by a folder, or by a file of another user.
@@ -116,8 +119,6 @@ export class Checkpoints {
         await rename(temporary, file);
       });
     });
-    this.#saving = saving.catch(() => undefined);
-    await saving;
   }
 }
 
@@ -143,10 +144,7 @@ function encode(chain: Chain, all: readonly Checkpoint[]): string {
     return { height, block, ...state, settings: place };
   });
   const entries = [...settings.values()].map((entry) => toHex(Entry.encode(entry)));
-  const body = JSON.stringify(
-    { version: VERSION, chain: nameOf(chain), settings: entries, checkpoints },
-    (_name, value: unknown) => (typeof value === "bigint" ? value.toString() : value),
-  );
+  const body = toJson({ version: VERSION, chain: nameOf(chain), settings: entries, checkpoints });
   return `${checksum(body)}\n${body}\n`;
 }
 
@@ -169,7 +167,7 @@ async function load(file: string, chain: Chain): Promise<readonly Checkpoint[] |
       state: { ...rest, submitter, settings: place === undefined ? undefined : settings[place] },
     }));
   } catch (error) {
-    const isMissing = error instanceof Error && "code" in error && error.code === "ENOENT";
+    const isMissing = codeOf(error) === "ENOENT";
     return isMissing ? "the file does not exist yet" : `the file cannot be read: ${String(error)}`;
   }
 }

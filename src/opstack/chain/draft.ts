@@ -1,6 +1,7 @@
 import * as z from "zod";
 
 import { fromHex, toHex } from "../../codec/hex.ts";
+import { hexText } from "../../codec/schemas.ts";
 import { signEd25519, verifyEd25519 } from "../../crypto/ed25519.ts";
 import { isHash, toHash } from "../../crypto/hash.ts";
 import { NamespaceId, U64_MAX } from "../../protocol/scalars.ts";
@@ -25,7 +26,7 @@ export class DraftError extends SetupError {
   override readonly name = "DraftError";
 }
 
-const bytes = (length: number) => z.string().regex(new RegExp(`^0x[0-9a-f]{${String(2 * length)}}$`));
+const bytes = (length: number): z.ZodString => hexText({ bytes: length, isLowerCase: true });
 const schema = z.object({
   genesis: z.string().refine(isHash).transform(toHash),
   chainId: z

@@ -2,6 +2,7 @@ import * as z from "zod";
 
 import { canonicalJson } from "../../codec/canonicalJson.ts";
 import { fromHex } from "../../codec/hex.ts";
+import { hexText } from "../../codec/schemas.ts";
 import { keccakHash, toHash, type Hash } from "../../crypto/hash.ts";
 import { SetupError } from "../../runtime/exitCode.ts";
 
@@ -11,10 +12,8 @@ export const CHECKERS_MAX = 16;
 export const SETTINGS_BYTES_MAX = 16 * 1024;
 const FORKS_MAX = 64;
 
-const hash = z
-  .string()
-  .regex(/^0x[0-9a-f]{64}$/)
-  .transform(toHash);
+const word = hexText({ bytes: 32, isLowerCase: true });
+const hash = word.transform(toHash);
 
 /** Unknown fields are refused: settings are signed rules, and sidecars that skipped a rule would follow different chains. */
 const schema = z
@@ -24,7 +23,7 @@ const schema = z
     /** How many checkers must sign a block. */
     signatures: z.int().min(1),
     checkers: z
-      .array(z.strictObject({ name: z.string().min(1).max(64), key: z.string().regex(/^0x[0-9a-f]{64}$/) }))
+      .array(z.strictObject({ name: z.string().min(1).max(64), key: word }))
       .min(1)
       .max(CHECKERS_MAX),
     /** When each fork begins, in seconds since 1970. Names are as in op-node's rollup config, without `_time`. */

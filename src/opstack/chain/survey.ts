@@ -1,3 +1,4 @@
+import { keepNewest } from "../../runtime/keepNewest.ts";
 import type { Client } from "../../sdk/client.ts";
 import { U64_MAX, type Height } from "../../protocol/scalars.ts";
 import { ZERO_HASH } from "../../crypto/hash.ts";
@@ -57,8 +58,7 @@ async function read(client: Pick<Client, "follow">, chain: Chain, from: Height, 
       // Blocks above the head were abandoned.
       for (let number = state.head.number + 1n; blocks.delete(number); number++);
       blocks.set(state.head.number, state.head);
-      const [oldest] = blocks.keys();
-      if (blocks.size > BLOCKS_MAX && oldest !== undefined) blocks.delete(oldest);
+      keepNewest(blocks, BLOCKS_MAX);
     }
     if (block.isNewest) break;
   }

@@ -1,11 +1,12 @@
 import * as z from "zod";
 
 import type { Hex } from "../../codec/hex.ts";
+import { quantity64 } from "../../codec/schemas.ts";
 import type { Hash } from "../../crypto/hash.ts";
 import { callFor, type Rpc } from "../../http/rpcClient.ts";
+import { setNewest } from "../../runtime/keepNewest.ts";
 import type { BlockId } from "../chain/entry.ts";
-import { hash, hex, quantity, type Payload } from "../payload.ts";
-import { BlockCache } from "./blockCache.ts";
+import { hash, hex, type Payload } from "../payload.ts";
 import { invalid, unknown, type Verdict } from "./blockCheck.ts";
 import { configIn } from "./extraData.ts";
 import { attributesIn } from "./l1Attributes.ts";
@@ -27,8 +28,8 @@ export interface L2Block {
 
 const blockSchema = z.object({
   hash,
-  timestamp: quantity,
-  gasLimit: quantity,
+  timestamp: quantity64,
+  gasLimit: quantity64,
   extraData: hex,
   transactions: z.tuple([z.object({ input: hex })]).rest(z.unknown()),
 });
@@ -44,7 +45,7 @@ const envelopeSchema = z.object({
 export class ExecutionClient {
   readonly #engine: Rpc;
   readonly #config: RollupConfig;
-  readonly #recent = new BlockCache<L2Block>(L2_BLOCKS_MAX);
+  readonly #recent = new Map<Hash, L2Block>();
   /** Payloads known to be valid. They are keyed by identity, because a different payload can claim the same hash. */
   readonly #valid = new WeakSet<Payload>();
 
@@ -98,7 +99,7 @@ export class ExecutionClient {
       sequenceNumber,
       config: { ...UNSET, ...config, gasLimit, ...configIn(this.#config, timestamp, extraData) },
     };
-    this.#recent.set(id, block);
+    setNewest(this.#recent, id, block, L2_BLOCKS_MAX);
     return block;
   }
 }

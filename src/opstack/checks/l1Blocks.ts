@@ -1,13 +1,14 @@
 import * as z from "zod";
 
 import { fromHex, type Hex } from "../../codec/hex.ts";
+import { quantity64 } from "../../codec/schemas.ts";
 import type { Hash } from "../../crypto/hash.ts";
 import { callFor, RpcResultError, type Rpc } from "../../http/rpcClient.ts";
 import { mayHold } from "../../l1/rpc/bloom.ts";
 import type { Clock } from "../../runtime/clock.ts";
+import { setNewest } from "../../runtime/keepNewest.ts";
 import type { BlockId } from "../chain/entry.ts";
-import { hash, hex, quantity } from "../payload.ts";
-import { BlockCache } from "./blockCache.ts";
+import { hash, hex } from "../payload.ts";
 import { invalid, unknown, type Verdict } from "./blockCheck.ts";
 import { TRANSACTION_DEPOSITED, userDeposit, type L1Event } from "./deposits.ts";
 import { isActive, type RollupConfig } from "./rollupConfig.ts";
@@ -44,15 +45,15 @@ export interface L1Events {
 export const NO_EVENTS: L1Events = { deposits: [], changes: {} };
 
 const blockSchema = z.object({
-  number: quantity,
+  number: quantity64,
   hash,
   parentHash: hash,
-  timestamp: quantity,
+  timestamp: quantity64,
   mixHash: hash,
-  baseFeePerGas: quantity,
+  baseFeePerGas: quantity64,
   logsBloom: hex,
   parentBeaconBlockRoot: hash.nullish(),
-  excessBlobGas: quantity.nullish(),
+  excessBlobGas: quantity64.nullish(),
   /** Since Prague. */
   requestsHash: hash.nullish(),
 });
@@ -60,8 +61,8 @@ type Header = z.output<typeof blockSchema>;
 
 const receiptsSchema = z.array(
   z.object({
-    status: quantity,
-    logs: z.array(z.object({ address: hex, topics: z.array(hash), data: hex, logIndex: quantity })),
+    status: quantity64,
+    logs: z.array(z.object({ address: hex, topics: z.array(hash), data: hex, logIndex: quantity64 })),
   }),
 );
 
@@ -86,7 +87,7 @@ export class L1Blocks {
   readonly #config: RollupConfig;
   readonly #depth: bigint;
   readonly #clock: Pick<Clock, "monotonicMs">;
-  readonly #recent = new BlockCache<Known>(L1_BLOCKS_MAX);
+  readonly #recent = new Map<Hash, Known>();
   #missing: { readonly hash: Hash; readonly askedMs: number; readonly verdict: Verdict } | undefined;
 
   constructor({ l1, config, confirmations, clock }: L1Options) {
@@ -108,7 +109,7 @@ export class L1Blocks {
     if (missing?.hash === expected && nowMs - missing.askedMs < RETRY_MS) return missing.verdict;
     const depth = isNew ? this.#depth : 0n;
     const [head, header] = await Promise.all([
-      depth === 0n ? number : callFor(this.#l1, quantity, "eth_blockNumber", [], { signal }),
+      depth === 0n ? number : callFor(this.#l1, quantity64, "eth_blockNumber", [], { signal }),
       this.#header(number, signal),
     ]);
     if (header === undefined || head < number + depth) {
@@ -120,7 +121,7 @@ export class L1Blocks {
       return invalid("DERIVE-3", `L1 block ${String(number)} is ${header.hash}, not the L1 origin ${expected}`);
     }
     const block = known?.block ?? (await this.#read(header, signal));
-    this.#recent.set(expected, { ...known, block, header, seenMs: nowMs });
+    setNewest(this.#recent, expected, { ...known, block, header, seenMs: nowMs }, L1_BLOCKS_MAX);
     return block;
   }
 
@@ -163,7 +164,7 @@ export class L1Blocks {
     const isLate =
       this.#config.forks.has("pectra_blob_schedule") && !isActive(this.#config, "pectra_blob_schedule", timestamp);
     if (requestsHash === undefined || requestsHash === null || isLate) return cancunBlobBaseFee(excessBlobGas);
-    const schema = z.object({ baseFeePerBlobGas: z.tuple([quantity]).rest(quantity) });
+    const schema = z.object({ baseFeePerBlobGas: z.tuple([quantity64]).rest(quantity64) });
     const params = ["0x1", `0x${number.toString(16)}`, []];
     return (await callFor(this.#l1, schema, "eth_feeHistory", params, { signal })).baseFeePerBlobGas[0];
   }

@@ -1,5 +1,6 @@
 import * as z from "zod";
 
+import { quantity } from "../../codec/schemas.ts";
 import type { Hash } from "../../crypto/hash.ts";
 import type { RpcClient } from "../../http/rpcClient.ts";
 import type { Accounts, Candidate } from "./order.ts";
@@ -11,12 +12,7 @@ const PARITY_OFFSET = 27n;
 const WORD_DIGITS = 64;
 const ADDRESS_DIGITS = 40;
 
-const amounts = z.array(
-  z
-    .string()
-    .regex(/^0x[0-9a-f]{1,64}$/)
-    .transform(BigInt),
-);
+const amounts = z.array(quantity);
 
 /**
  * Recovers the signer of each transaction. Undefined if the signature is invalid. The execution client does this ten times

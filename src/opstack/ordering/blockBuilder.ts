@@ -1,11 +1,13 @@
 import * as z from "zod";
 
+import { quantity64 } from "../../codec/schemas.ts";
 import { toHash, type Hash } from "../../crypto/hash.ts";
 import { callFor, RpcRefusedError } from "../../http/rpcClient.ts";
 import { CallError } from "../../http/rpcServer.ts";
+import { keepNewest } from "../../runtime/keepNewest.ts";
 import type { Logger } from "../../runtime/logger.ts";
 import { isDeposit } from "../checks/derivation.ts";
-import { hash, hex, parsePayload, quantity, type Payload } from "../payload.ts";
+import { hash, hex, parsePayload, type Payload } from "../payload.ts";
 import { fill, inOrder, type Candidate } from "./order.ts";
 import { pendingFor, type Pending, type PendingPorts } from "./pending.ts";
 import { termsOf, type Terms } from "./terms.ts";
@@ -21,7 +23,7 @@ export interface EngineCall {
 }
 
 const attributesSchema = z.looseObject({
-  timestamp: quantity,
+  timestamp: quantity64,
   transactions: z.array(hex).default([]),
   noTxPool: z.boolean().default(false),
 });
@@ -97,7 +99,7 @@ export class BlockBuilder {
   #remember(id: string, job: Job | undefined): void {
     if (this.#jobs.has(id)) return;
     this.#jobs.set(id, job);
-    for (const oldest of this.#jobs.keys()) if (this.#jobs.size > JOBS_MAX) this.#jobs.delete(oldest);
+    keepNewest(this.#jobs, JOBS_MAX);
   }
 
   async #build(job: Job, call: EngineCall, signal: AbortSignal): Promise<unknown> {

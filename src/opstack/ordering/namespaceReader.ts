@@ -1,8 +1,9 @@
 import { isRpcError, type RpcClient } from "../../http/rpcClient.ts";
 import type { NamespaceId } from "../../protocol/scalars.ts";
-import { sleep, type Clock } from "../../runtime/clock.ts";
+import type { Clock } from "../../runtime/clock.ts";
 import type { Logger } from "../../runtime/logger.ts";
 import { Notifier } from "../../runtime/notifier.ts";
+import { retry, retryUntilAborted, type Backoff } from "../../runtime/retry.ts";
 import type { NamespaceContent } from "../../sdk/blocks/verifiedBlock.ts";
 import type { Client } from "../../sdk/client.ts";
 import { recoverSenders } from "./accounts.ts";
@@ -22,7 +23,7 @@ export interface NamespaceReaderOptions {
 
 /** How far to read ahead of the latest requested block. This bounds memory use. */
 const AHEAD_MS = 60_000n;
-const RETRY_MS = 500;
+const BACKOFF: Backoff = { firstMs: 500, maxMs: 500 };
 
 interface Reading {
   readonly window: NamespaceWindow;
@@ -84,17 +85,12 @@ export class NamespaceReader {
 
   async #read(window: NamespaceWindow, fromMs: bigint, signal: AbortSignal): Promise<void> {
     const { clock, logger } = this.#options;
-    const isOver = (): boolean => signal.aborted;
-    while (!isOver()) {
-      try {
-        // After a failure, this continues with the next block.
-        await this.#follow(window, window.readToMs === 0n ? fromMs : window.readToMs, signal);
-      } catch (error) {
-        if (isOver()) return;
-        logger.warn("failed to read the namespace; retrying", { error });
-        await sleep(clock, RETRY_MS);
-      }
-    }
+    const onFailure = (error: unknown): void => logger.warn("failed to read the namespace; retrying", { error });
+    // Nobody awaits this, and blocks wait for it, so it never gives up.
+    await retryUntilAborted({ clock, signal, backoff: BACKOFF, isTransient: () => true, onFailure }, async () => {
+      // After a failure, this continues with the next block.
+      while (!signal.aborted) await this.#follow(window, window.readToMs === 0n ? fromMs : window.readToMs, signal);
+    });
   }
 
   async #follow(window: NamespaceWindow, fromMs: bigint, signal: AbortSignal): Promise<void> {
@@ -114,19 +110,16 @@ export class NamespaceReader {
     const { namespace, rpc, clock, logger } = this.#options;
     const signed = transactions.flatMap(({ data }) => readUserTransaction(data, namespace) ?? []);
     if (signed.length === 0) return [];
-    for (;;) {
-      try {
-        const senders = await recoverSenders(rpc, signed, signal);
-        const place = { height: header.height, timestampMs: header.timestamp };
-        return signed.flatMap((transaction, index) => {
-          const sender = senders[index];
-          return sender === undefined ? [] : [{ ...transaction, sender, ...place }];
-        });
-      } catch (error) {
-        if (signal.aborted || !isRpcError(error)) throw error;
-        logger.warn("the execution client failed to recover transaction senders; retrying", { error });
-        await sleep(clock, RETRY_MS);
-      }
-    }
+    const onFailure = (error: unknown): void => {
+      logger.warn("the execution client failed to recover transaction senders; retrying", { error });
+    };
+    const senders = await retry({ clock, signal, backoff: BACKOFF, isTransient: isRpcError, onFailure }, () =>
+      recoverSenders(rpc, signed, signal),
+    );
+    const place = { height: header.height, timestampMs: header.timestamp };
+    return signed.flatMap((transaction, index) => {
+      const sender = senders[index];
+      return sender === undefined ? [] : [{ ...transaction, sender, ...place }];
+    });
   }
 }

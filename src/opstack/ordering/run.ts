@@ -1,10 +1,13 @@
 import type { FastifyInstance } from "fastify";
 
+import { quantity64 } from "../../codec/schemas.ts";
 import { createNativeBls } from "../../crypto/blsNative.ts";
+import { engineHeaders } from "../../http/engineToken.ts";
 import { listen } from "../../http/listen.ts";
 import { callFor, createRpc } from "../../http/rpcClient.ts";
 import { Problems } from "../../program/problems.ts";
 import { readEngineSecret } from "../../program/secrets.ts";
+import { untilAnswered } from "../../program/startup.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
 import { sleep, systemClock } from "../../runtime/clock.ts";
 import type { Logger } from "../../runtime/logger.ts";
@@ -13,9 +16,7 @@ import { withoutRepeats } from "../../runtime/withoutRepeats.ts";
 import { clientFromNetworkFile } from "../../sdk/networkFile.ts";
 import { READING_CREMA } from "../../sdk/service/cremaProblems.ts";
 import { readLeases } from "../../sdk/service/leaseFile.ts";
-import { quantity } from "../payload.ts";
 import { createProxyServer, PUBLIC_LIMITS } from "../proxy/server.ts";
-import { untilAnswered } from "../startup.ts";
 import type { OrderingConfig } from "./config.ts";
 import { createEngineProxy } from "./engineProxy.ts";
 import { NamespaceReader } from "./namespaceReader.ts";
@@ -31,7 +32,7 @@ export async function runOrdering(config: OrderingConfig, log: Logger, signal: A
   const jwtSecret = engineJwtFile === null ? undefined : readEngineSecret(engineJwtFile);
   const geth = createRpc({ url: config.gethUrl });
   const chainId = await untilAnswered({ problems, clock, signal }, "the execution client (gethUrl)", () =>
-    callFor(geth, quantity, "eth_chainId", [], { signal }),
+    callFor(geth, quantity64, "eth_chainId", [], { signal }),
   );
   if (chainId === undefined) return;
   const namespace = NamespaceId(chainId);
@@ -45,7 +46,7 @@ export async function runOrdering(config: OrderingConfig, log: Logger, signal: A
   const servers: FastifyInstance[] = [];
   try {
     if (engineUrl !== null && jwtSecret !== undefined) {
-      const engine = createRpc({ url: engineUrl, jwtSecret });
+      const engine = createRpc({ url: engineUrl, headers: engineHeaders(jwtSecret, clock) });
       const reader = new NamespaceReader({ client, namespace, rpc: engine, clock, logger });
       const server = createEngineProxy({ engine, reader, clock, logger, jwtSecret });
       servers.push(server);

@@ -2,10 +2,11 @@ import { decodeRlp } from "ethers";
 import * as z from "zod";
 
 import type { Hex } from "../../codec/hex.ts";
+import { quantity64 } from "../../codec/schemas.ts";
 import { DEPOSIT_TYPE } from "../checks/deposits.ts";
 import { isDeposit } from "../checks/derivation.ts";
 import { attributesIn, type L1Attributes } from "../checks/l1Attributes.ts";
-import { quantity, type Payload } from "../payload.ts";
+import type { Payload } from "../payload.ts";
 import type { UserTransaction } from "./userTransaction.ts";
 
 /** The block properties that determine which transactions are eligible. */
@@ -20,7 +21,7 @@ export interface Terms {
   readonly l1: L1Attributes;
 }
 
-const gas = z.looseObject({ gasUsed: quantity, baseFeePerGas: quantity });
+const gas = z.looseObject({ gasUsed: quantity64, baseFeePerGas: quantity64 });
 
 /** Returns undefined unless the block starts with an L1 attributes deposit in the Ecotone format or later. */
 export function termsOf({ timestamp, fields: { executionPayload } }: Payload): Terms | undefined {

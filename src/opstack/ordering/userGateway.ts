@@ -1,15 +1,16 @@
 import * as z from "zod";
 
 import { fromHex } from "../../codec/hex.ts";
+import { quantity64 } from "../../codec/schemas.ts";
 import type { Hash } from "../../crypto/hash.ts";
 import { callFor, RpcRefusedError, type RpcClient } from "../../http/rpcClient.ts";
+import type { Call } from "../../http/rpcEndpoint.ts";
 import {
   CallError,
   INVALID_PARAMS,
   METHOD_NOT_FOUND,
   SERVER_ERROR,
   type Answer,
-  type Call,
   type Handler,
 } from "../../http/rpcServer.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
@@ -18,7 +19,7 @@ import type { Logger } from "../../runtime/logger.ts";
 import type { Client } from "../../sdk/client.ts";
 import { SdkError } from "../../sdk/errors.ts";
 import type { Queued } from "../../sdk/transactions/submit.ts";
-import { hex, quantity } from "../payload.ts";
+import { hex } from "../payload.ts";
 import { isPublic } from "../proxy/publicMethods.ts";
 import { gasShare } from "./order.ts";
 import { readUserTransaction, repeated, type UserTransaction } from "./userTransaction.ts";
@@ -48,7 +49,7 @@ const HEAD_AGE_MAX_MS = 500;
 
 const ALREADY_KNOWN = /already known/;
 
-const headSchema = z.object({ gasLimit: quantity, baseFeePerGas: quantity });
+const headSchema = z.object({ gasLimit: quantity64, baseFeePerGas: quantity64 });
 /** Matches a transaction that is still pending in the pool. */
 const placeSchema = z.object({ blockNumber: z.null() });
 

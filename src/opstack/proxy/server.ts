@@ -1,10 +1,10 @@
-import fastify, { type FastifyInstance } from "fastify";
+import type { FastifyInstance } from "fastify";
 
-import { limitConnections } from "../../http/connections.ts";
 import { allowCrossOrigin } from "../../http/crossOrigin.ts";
-import { answerBody, type ProxyLimits, type ProxyPorts } from "../../http/rpcServer.ts";
+import { addRpcRoute, type RpcLimits, type RpcService } from "../../http/rpcServer.ts";
+import { createServer } from "../../http/server.ts";
 
-export interface ServerLimits extends ProxyLimits {
+export interface ServerLimits extends RpcLimits {
   readonly bodyBytesMax: number;
   readonly connectionsMax: number;
   readonly connectionsPerAddressMax: number;
@@ -19,33 +19,19 @@ export const PUBLIC_LIMITS: ServerLimits = {
   connectionsPerAddressMax: 256,
 };
 
-export interface ServerPorts extends ProxyPorts {
-  /** Checks a request's `Authorization` header. If omitted, the server is public and allows cross-origin requests. */
-  readonly isAuthorized?: (authorization: string | undefined) => boolean;
-}
-
-const UNAUTHORIZED = 401;
-
-/** An HTTP server for JSON-RPC in front of a node. */
-export function createProxyServer(ports: ServerPorts, limits: ServerLimits): FastifyInstance {
-  const { isAuthorized } = ports;
-  const app = fastify({
-    bodyLimit: limits.bodyBytesMax,
-    requestTimeout: limits.timeoutMs,
+/** An HTTP server for JSON-RPC in front of a node. Without `isAuthorized`, it is public and allows cross-origin requests. */
+export function createProxyServer(service: RpcService, limits: ServerLimits): FastifyInstance {
+  const { bodyBytesMax, timeoutMs, connectionsMax, connectionsPerAddressMax } = limits;
+  const isPublic = service.isAuthorized === undefined;
+  const app = createServer({
+    exposure: isPublic ? "public" : "private",
+    bodyBytesMax,
+    requestTimeoutMs: timeoutMs,
     // Drops clients that do not read. A batch may take `timeoutMs` before its response starts.
-    connectionTimeout: 2 * limits.timeoutMs,
-    forceCloseConnections: true,
+    silenceTimeoutMs: 2 * timeoutMs,
+    connections: { connectionsMax, connectionsPerAddressMax },
   });
-  limitConnections(app.server, { ...limits, proxies: ["loopback"] });
-  app.removeAllContentTypeParsers();
-  app.addContentTypeParser("application/json", { parseAs: "string" }, (_request, body, done) => {
-    done(null, body);
-  });
-  if (isAuthorized === undefined) allowCrossOrigin(app, "/", "POST");
-  app.post("/", async (request, reply) => {
-    if (isAuthorized?.(request.headers.authorization) === false) return reply.code(UNAUTHORIZED).send("unauthorized");
-    void reply.type("application/json");
-    return answerBody(String(request.body), ports, limits);
-  });
+  if (isPublic) allowCrossOrigin(app, "/", "POST");
+  addRpcRoute(app, service, limits);
   return app;
 }

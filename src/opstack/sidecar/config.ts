@@ -1,4 +1,5 @@
 import { fromHex } from "../../codec/hex.ts";
+import { hexPattern } from "../../codec/schemas.ts";
 import {
   FieldError,
   readConfig,
@@ -13,7 +14,7 @@ import { CHECKERS_MAX } from "../chain/settings.ts";
 import type { Peer } from "./peers.ts";
 
 const publicKey = (value: string): Uint8Array => {
-  if (!/^0x[0-9a-fA-F]{64}$/.test(value)) throw new FieldError("expected 0x and 64 hexadecimal digits");
+  if (!hexPattern({ bytes: 32 }).test(value)) throw new FieldError("expected 0x and 64 hexadecimal digits");
   return fromHex(value.toLowerCase());
 };
 

@@ -2,11 +2,11 @@ import * as z from "zod";
 
 import { ED25519_SIGNATURE_BYTES } from "../../crypto/ed25519.ts";
 import { verifyEd25519Native } from "../../crypto/ed25519Native.ts";
-import { readBoundedBytes } from "../../http/boundedBody.ts";
-import { displayUrl, requestTo, urlBelow, withoutSecrets } from "../../http/httpAddress.ts";
+import { displayUrl, urlBelow } from "../../http/httpAddress.ts";
+import { NoResponseError, sendRequest } from "../../http/request.ts";
 import { sleep, type Clock } from "../../runtime/clock.ts";
-import { reasonOf } from "../../runtime/errors.ts";
-import { isAborted, timeLimit } from "../../runtime/timeLimit.ts";
+import { messageOf } from "../../runtime/errors.ts";
+import { isAborted } from "../../runtime/timeLimit.ts";
 import * as Entry from "../chain/entry.ts";
 import { keyOf, type Settings } from "../chain/settings.ts";
 import { PATIENCE_MS } from "./judge.ts";
@@ -101,18 +101,14 @@ export class Peers {
   async #ask(peer: Peer, request: Uint8Array, signal: AbortSignal): Promise<Uint8Array | undefined> {
     const { clock, refused } = this.#ports;
     while (!isAborted(signal)) {
-      // The checker itself waits at most half of this time for its own nodes.
-      const limit = timeLimit(clock, 2 * PATIENCE_MS, signal);
       try {
-        const answer = await this.#request(peer, request, limit.signal);
+        const answer = await this.#request(peer, request, signal);
         if (answer instanceof Uint8Array) return answer;
         refused(peer.name, answer.reason, false);
         if (answer.isFinal) return undefined;
       } catch (error) {
-        const why = isAborted(limit.signal) ? "no response" : withoutSecrets(reasonOf(error), peer.url);
+        const why = error instanceof NoResponseError && error.kind === "timeout" ? "no response" : messageOf(error);
         if (!isAborted(signal)) refused(peer.name, `${displayUrl(peer.url)}: ${why.slice(0, REASON_LENGTH_MAX)}`, true);
-      } finally {
-        limit.end();
       }
       await sleep(clock, RETRY_MS, signal);
     }
@@ -124,27 +120,23 @@ export class Peers {
     request: Uint8Array,
     signal: AbortSignal,
   ): Promise<Uint8Array | z.output<typeof refusal>> {
-    const target = requestTo(urlBelow(url, ATTEST_PATH));
-    const response = await this.#ports.fetch(new URL(target.url), {
-      method: "POST",
-      headers: { "content-type": "application/octet-stream", ...target.headers },
+    const { clock, fetch } = this.#ports;
+    const response = await sendRequest({
+      url: urlBelow(url, ATTEST_PATH),
+      headers: { "content-type": "application/octet-stream" },
       body: new Uint8Array(request),
-      redirect: "error",
+      // The checker itself waits at most half of this time for its own nodes.
+      timeoutMs: 2 * PATIENCE_MS,
+      responseBytesMax: ANSWER_BYTES_MAX,
       signal,
+      clock,
+      // Another checker must not be able to direct this request to a private address.
+      fetch: (target, init) => fetch(target, { ...init, redirect: "error" }),
     });
-    const bytes = await readBoundedBytes(response, ANSWER_BYTES_MAX);
-    if (response.ok && bytes?.length === ED25519_SIGNATURE_BYTES) return bytes;
-    const refused = refusalIn(bytes);
-    if (refused === undefined) throw new Error(`unexpected response with status ${String(response.status)}`);
-    return refused;
-  }
-}
-
-/** Undefined if the response comes from something else, such as a proxy. */
-function refusalIn(bytes: Uint8Array | undefined): z.output<typeof refusal> | undefined {
-  try {
-    return refusal.parse(JSON.parse(new TextDecoder().decode(bytes)));
-  } catch {
-    return undefined;
+    if (response.isOk && response.bytes.length === ED25519_SIGNATURE_BYTES) return response.bytes;
+    const { data } = refusal.safeParse(response.json());
+    // The response may come from something else, such as a proxy.
+    if (data === undefined) throw new Error(`unexpected response with status ${String(response.status)}`);
+    return data;
   }
 }

@@ -4,6 +4,7 @@ import * as z from "zod";
 import type { Bls } from "../../crypto/bls.ts";
 import { createNativeBls } from "../../crypto/blsNative.ts";
 import type { Hash } from "../../crypto/hash.ts";
+import { engineHeaders } from "../../http/engineToken.ts";
 import { createRpc, type RpcClient } from "../../http/rpcClient.ts";
 import { Problems } from "../../program/problems.ts";
 import { readEngineSecret, readKey } from "../../program/secrets.ts";
@@ -67,7 +68,7 @@ export class Resources {
     this.#leasesFor = readLeases(config, logger);
     this.#genesis = readNetworkFile(config.network).genesisHash;
     this.#nodeRpc = createRpc({ url: config.opNodeUrl });
-    this.#engine = createRpc({ url: config.engineUrl, jwtSecret });
+    this.#engine = createRpc({ url: config.engineUrl, headers: engineHeaders(jwtSecret, clock) });
     this.#l1 = createRpc({ url: config.l1Url });
     this.#bls = bls;
     this.config = config;

@@ -5,7 +5,6 @@ import { toHash } from "../../../src/crypto/hash.ts";
 import { extraDataOf, configIn } from "../../../src/opstack/checks/extraData.ts";
 import { attributesIn, encodeAttributes } from "../../../src/opstack/checks/l1Attributes.ts";
 import { cancunBlobBaseFee, type L1Block } from "../../../src/opstack/checks/l1Blocks.ts";
-import { BlockCache } from "../../../src/opstack/checks/blockCache.ts";
 import { parseRollupConfig, RollupConfigError, unknownForks } from "../../../src/opstack/checks/rollupConfig.ts";
 import { changesIn, CONFIG_UPDATE, type SystemConfig } from "../../../src/opstack/checks/systemConfig.ts";
 import { readRecording } from "./recorded.ts";
@@ -141,14 +140,4 @@ describe("the rollup config", () => {
 it("computes L1's blob base fee as Cancun does", () => {
   const excess = [0n, 2_314_057n, 2_314_058n, 10n * 1024n * 1024n];
   expect(excess.map(cancunBlobBaseFee)).toEqual([1n, 1n, 2n, 23n]);
-});
-
-it("the cache fills up to its maximum, then evicts the oldest value", () => {
-  const recent = new BlockCache<number>(2);
-  const hashes = [1, 2, 3].map((value) => toHash(`0x${word(value)}`));
-  hashes.forEach((hash, index) => {
-    recent.set(hash, index);
-  });
-  expect(recent.size).toBe(2);
-  expect(hashes.map((hash) => recent.get(hash))).toEqual([undefined, 1, 2]);
 });

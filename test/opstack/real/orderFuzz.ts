@@ -12,6 +12,7 @@ import { z } from "zod";
 import { fromHex, toHex } from "../../../src/codec/hex.ts";
 import { Writer } from "../../../src/codec/writer.ts";
 import { toHash } from "../../../src/crypto/hash.ts";
+import { engineHeaders } from "../../../src/http/engineToken.ts";
 import { createRpc } from "../../../src/http/rpcClient.ts";
 import { createLayout } from "../../../src/localnet/layout.ts";
 import { findBinaries } from "../../../src/localnet/opStack/binaries.ts";
@@ -32,6 +33,7 @@ import { parsePayload } from "../../../src/opstack/payload.ts";
 import { whole } from "../../../src/program/options.ts";
 import { readEngineSecret } from "../../../src/program/secrets.ts";
 import { expectPresent } from "../../../src/runtime/assert.ts";
+import { systemClock } from "../../../src/runtime/clock.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
 import { commandLine } from "../../support/commandLine.ts";
 import { seededRandom } from "../../support/seededRandom.ts";
@@ -124,7 +126,7 @@ async function run(): Promise<object> {
   writeFileSync(set.genesisFile, JSON.stringify(genesisFile({ ...spec, funded: users.map(({ address }) => address) })));
   await set.reset();
   await set.services.geth.start();
-  const geth = createRpc({ url: set.engineUrl, jwtSecret: readEngineSecret(set.jwtFile) });
+  const geth = createRpc({ url: set.engineUrl, headers: engineHeaders(readEngineSecret(set.jwtFile), systemClock) });
   const { hash: genesis } = z
     .object({ hash: z.string() })
     .parse(await geth.call("eth_getBlockByNumber", ["0x0", false]));

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 
 import { toHash } from "../../../src/crypto/hash.ts";
+import { engineHeaders } from "../../../src/http/engineToken.ts";
 import { createRpc } from "../../../src/http/rpcClient.ts";
 import type { ChainSet } from "../../../src/localnet/opStack/chain.ts";
 import { createService } from "../../../src/localnet/opStack/service.ts";
@@ -80,7 +81,7 @@ export async function checkBlocks(stage: Stage, from: bigint, to: bigint): Promi
   const client = await network.client(0);
   const namespace = NamespaceId(BigInt(chain.spec.chainId));
   const set = chain.sets.at(-1)!;
-  const engine = createRpc({ url: set.engineUrl, jwtSecret: readEngineSecret(set.jwtFile) });
+  const engine = createRpc({ url: set.engineUrl, headers: engineHeaders(readEngineSecret(set.jwtFile), systemClock) });
   const reader = new NamespaceReader({ client, namespace, rpc: engine, clock: systemClock, logger: silentLogger });
   const rollup: unknown = JSON.parse(readFileSync(set.rollupFile, "utf8"));
   const check = createOrderCheck({ engine, reader, rollup });

@@ -8,7 +8,7 @@ import { IndexTree } from "../../../src/lightclient/indexTree.ts";
 import { openEscrowChain, type EscrowChain } from "../../../src/marketMaker/escrowChain.ts";
 import { MarketMaker } from "../../../src/marketMaker/marketMaker.ts";
 import { SwapRecords } from "../../../src/marketMaker/records.ts";
-import { createServer } from "../../../src/marketMaker/server.ts";
+import { createTakerServer } from "../../../src/marketMaker/server.ts";
 import * as HandoverIndex from "../../../src/protocol/HandoverIndex.ts";
 import * as Transaction from "../../../src/protocol/Transaction.ts";
 import { expectPresent } from "../../../src/runtime/assert.ts";
@@ -217,7 +217,7 @@ describe("a market maker", () => {
       { ...SETTINGS, pairs: [{ ...PAIR, paysToken: addressOf(token), getsToken: addressOf(token) }] },
     );
     await maker.start();
-    const server = await createServer({
+    const server = await createTakerServer({
       offer: (request) => maker.offer(request),
       pairs: [],
       priceOf: () => undefined,

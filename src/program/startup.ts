@@ -1,14 +1,13 @@
 import * as z from "zod";
 
+import { quantity64 } from "../codec/schemas.ts";
 import { callFor, isRpcError, type Rpc } from "../http/rpcClient.ts";
-import type { Problems } from "../program/problems.ts";
-import { sleep, type Clock } from "../runtime/clock.ts";
+import type { Clock } from "../runtime/clock.ts";
 import { ConfigError } from "../runtime/configError.ts";
-import { isAborted } from "../runtime/timeLimit.ts";
-import { isTransient } from "../sdk/errors.ts";
-import { quantity } from "./payload.ts";
+import { retryUntilAborted, type Backoff } from "../runtime/retry.ts";
+import type { Problems } from "./problems.ts";
 
-const RETRY_MS = 1_000;
+const BACKOFF: Backoff = { firstMs: 1_000, maxMs: 1_000 };
 /** A node whose newest block is older than this may still be syncing. `eth_syncing` is false until a node has found peers. */
 export const HEAD_AGE_MS_MAX = 5 * 60_000;
 
@@ -22,28 +21,26 @@ class NodeBehindError extends Error {
   override readonly name = "NodeBehindError";
 }
 
-/** Retries while a node is unavailable, and reports it as the failing `part`. Returns undefined if the signal aborts first. */
-export async function untilAnswered<T>(
+/**
+ * Retries while a node is unavailable, and reports it as the failing `part`. Returns undefined if the signal aborts first. By
+ * default, the node is taken to speak JSON-RPC.
+ */
+export function untilAnswered<T>(
   { problems, clock, signal }: StartupPorts,
   part: string,
   ask: () => Promise<T>,
+  isUnavailable: (error: unknown) => boolean = isRpcError,
 ): Promise<T | undefined> {
-  while (!isAborted(signal)) {
-    try {
-      const answer = await ask();
-      problems.worked(part);
-      return answer;
-    } catch (error) {
-      if (isAborted(signal)) break;
-      if (!isRpcError(error) && !isTransient(error) && !(error instanceof NodeBehindError)) throw error;
-      problems.failed(part, error);
-      await sleep(clock, RETRY_MS, signal);
-    }
-  }
-  return undefined;
+  const isTransient = (error: unknown): boolean => isUnavailable(error) || error instanceof NodeBehindError;
+  const onFailure = (error: unknown): void => problems.failed(part, error);
+  return retryUntilAborted({ clock, signal, backoff: BACKOFF, isTransient, onFailure }, async () => {
+    const answer = await ask();
+    problems.worked(part);
+    return answer;
+  });
 }
 
-const headSchema = z.looseObject({ number: quantity, timestamp: quantity });
+const headSchema = z.looseObject({ number: quantity64, timestamp: quantity64 });
 
 /**
  * Runs a check that throws `ConfigError` if a contract is missing. A node that is still syncing lacks the contract as well, so

@@ -2,6 +2,7 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
+import { toBeHex } from "ethers";
 import fastify from "fastify";
 import { onTestFinished, vi } from "vitest";
 import * as z from "zod";
@@ -50,6 +51,17 @@ export async function service(answer: (name: string, params: readonly unknown[])
 }
 
 export const brokenService = (): Promise<string> => service(() => undefined);
+
+/** A port on which another server is listening. */
+export const takenPort = async (): Promise<string> => new URL(await brokenService()).port;
+
+/** A node whose newest block is `ageSeconds` old. `call` answers `eth_call`; by default, there is no contract. */
+export function evmNode({ ageSeconds = 0, call = (): string => "0x" } = {}): Promise<string> {
+  return service((method) => {
+    if (method !== "eth_getBlockByNumber") return method === "eth_call" ? call() : "0x1";
+    return { number: "0x1", timestamp: toBeHex(Math.floor(Date.now() / 1_000) - ageSeconds) };
+  });
+}
 
 /** A `network.json` whose nodes are down. */
 export async function networkFile(): Promise<string> {
