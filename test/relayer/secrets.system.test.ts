@@ -1,4 +1,4 @@
-import { spawn } from "node:child_process";
+import { spawn, type ChildProcess } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
 import { createServer, type Server } from "node:http";
 import { join } from "node:path";
@@ -38,6 +38,7 @@ const SECRETS = {
 
 describe("OPS-5: no secret is printed, however a command exits", () => {
   const folder = temporaryFolder();
+  const children: ChildProcess[] = [];
   let l1: Server;
   let l1Url: string;
   beforeAll(async () => {
@@ -49,6 +50,7 @@ describe("OPS-5: no secret is printed, however a command exits", () => {
     l1Url = `http://127.0.0.1:${String(address.port)}/v3/${SECRETS.l1}`;
   });
   afterAll(() => {
+    for (const child of children) child.kill("SIGKILL");
     l1.close();
     folder.remove();
   });
@@ -85,6 +87,7 @@ describe("OPS-5: no secret is printed, however a command exits", () => {
       ...over,
     };
     const child = spawn(process.execPath, [MAIN, ...args], { env, stdio: ["ignore", "pipe", "pipe"] });
+    children.push(child);
     let output = "";
     const isDone = (): boolean => until.length > 0 && until.every((text) => output.includes(text));
     for (const stream of [child.stdout, child.stderr]) {
@@ -148,7 +151,7 @@ describe("OPS-5: no secret is printed, however a command exits", () => {
     };
     await provideDatabase(join(folder.path, "data"));
     // Each of these lines quotes an error, which is where a secret would leak.
-    const output = await run(["run"], over, ['"msg":"not ready"', '"msg":"a round failed"']);
+    const output = await run(["run"], over, ['"msg":"not ready"', "cannot read the key's pending transactions"]);
     expect(output).toMatch(/"problems":.*no L1 endpoint answered.*"msg":"not ready"/);
     expect(output).not.toContain('"msg":"ready"');
     for (const secret of Object.values(SECRETS)) expect(output).not.toContain(secret);
