@@ -1,5 +1,5 @@
 import type { ChainStore } from "../chain/chainStore.ts";
-import { headerOf, type State } from "../consensus/state.ts";
+import { headerOf } from "../consensus/state.ts";
 import type { Hash } from "../crypto/hash.ts";
 import { IndexTree } from "../lightclient/indexTree.ts";
 import type { OpenedPayload } from "../mempool/openPayload.ts";
@@ -14,7 +14,9 @@ import * as Transaction from "../protocol/Transaction.ts";
 import { sleep, type Clock } from "../runtime/clock.ts";
 import { keepNewest } from "../runtime/keepNewest.ts";
 import type { Logger } from "../runtime/logger.ts";
-import { BLOCKS_MAX } from "./payloads.ts";
+import type { Driver } from "./driver.ts";
+import type { Included } from "./included.ts";
+import { BLOCKS_MAX, type PayloadKeeper } from "./payloads.ts";
 
 /** The retry delay for a missing payload. */
 const RETRY_MS = 1_000;
@@ -24,14 +26,11 @@ export interface IndexerPorts {
   readonly logger: Logger;
   readonly chain: ChainStore;
   readonly config: ClusterConfig;
-  readonly state: () => State;
-  /** The payload of a block that is not final yet, if it is in memory. */
-  readonly opened: (block: Hash) => OpenedPayload | undefined;
-  /** Reads a stored block's payload, and refetches it if it is damaged. */
-  readonly finalPayload: (block: Hash) => Promise<Uint8Array | undefined>;
+  readonly driver: Pick<Driver, "state" | "fail">;
+  readonly payloads: Pick<PayloadKeeper, "opened">;
+  readonly included: Pick<Included, "payloadOf">;
   /** Called when a failed `indexOn` is worth retrying. */
   readonly changed: () => void;
-  readonly failed: (error: unknown) => void;
 }
 
 interface PendingCheck {
@@ -92,15 +91,15 @@ export class Indexer {
   read(): void {
     if (this.#isReading || this.#height >= this.#ports.chain.height) return;
     this.#isReading = true;
-    this.#read().catch(this.#ports.failed);
+    this.#read().catch((error: unknown) => this.#ports.driver.fail(error));
   }
 
   async #read(): Promise<void> {
-    const { chain, clock, logger, finalPayload } = this.#ports;
+    const { chain, clock, logger, included } = this.#ports;
     while (this.#height < chain.height && !this.#signal.aborted) {
       const height = Height(this.#height + 1n);
       const block = await chain.blockAt(height);
-      const listed = block && (await this.#listedIn(block.header, finalPayload));
+      const listed = block && (await this.#listedIn(block.header, (hash) => included.payloadOf(hash)));
       if (listed !== undefined) this.#add(height, listed);
       else {
         logger.warn("this node cannot vote for the next handover, because a payload is missing", { height });
@@ -131,7 +130,7 @@ export class Indexer {
    * missing.
    */
   indexOn(parent: Header.Header, listed: readonly Hash[]): Transaction.Transaction | undefined {
-    const state = this.#ports.state();
+    const { state } = this.#ports.driver;
     const { header: anchor } = state.anchor;
     if (this.#height !== anchor.height) return undefined;
     const above: { readonly height: Height; readonly listed: readonly Hash[] }[] = [];
@@ -149,24 +148,27 @@ export class Indexer {
   }
 
   #inMemory(header: Header.Header): readonly Hash[] | undefined {
-    return header.namespaces === EMPTY_NAMESPACES ? [] : this.#ports.opened(Header.hash(header))?.listed;
+    return header.namespaces === EMPTY_NAMESPACES ? [] : this.#ports.payloads.opened(Header.hash(header))?.listed;
   }
 
   /** Reads the entries of a block that was certified before a restart. */
   #recall(header: Header.Header): readonly Hash[] | undefined {
-    const { chain, failed } = this.#ports;
+    const { chain, driver } = this.#ports;
     const block = Header.hash(header);
     if (this.#recalled.has(block)) return this.#recalled.get(block);
     this.#recalled.set(block, undefined);
-    this.#listedIn(header, (hash) => chain.payload(hash)).then((listed) => {
-      if (listed === undefined) {
-        // The block is not certified yet. Its payload will be in memory when it is.
-        this.#recalled.delete(block);
-        return;
-      }
-      this.#recalled.set(block, listed);
-      this.#advanced();
-    }, failed);
+    this.#listedIn(header, (hash) => chain.payload(hash)).then(
+      (listed) => {
+        if (listed === undefined) {
+          // The block is not certified yet. Its payload will be in memory when it is.
+          this.#recalled.delete(block);
+          return;
+        }
+        this.#recalled.set(block, listed);
+        this.#advanced();
+      },
+      (error: unknown) => driver.fail(error),
+    );
     return undefined;
   }
 
@@ -187,7 +189,7 @@ export class Indexer {
   resolvePending(): void {
     for (const question of this.#questions) {
       const { header, opened, answer } = question;
-      const parent = headerOf(this.#ports.state(), header.parent);
+      const parent = headerOf(this.#ports.driver.state, header.parent);
       const index = parent && this.indexOn(parent, opened.listed);
       if (index === undefined) continue;
       this.#questions.delete(question);

@@ -1,4 +1,5 @@
 import type { ChainStore } from "../chain/chainStore.ts";
+import type { Committees } from "../chain/committees.ts";
 import type { Answer } from "../chain/question.ts";
 import type { ReportFork } from "../consensus/output.ts";
 import type { Bls } from "../crypto/bls.ts";
@@ -13,6 +14,7 @@ import * as Header from "../protocol/Header.ts";
 import { CommitteeId, Epoch, FIRST_EPOCH, type View } from "../protocol/scalars.ts";
 import * as Vote from "../protocol/Vote.ts";
 import { keepNewest } from "../runtime/keepNewest.ts";
+import type { EvidenceLog } from "./evidenceLog.ts";
 
 /** How many late certificates are checked concurrently, per member and in total. */
 export const LATE_PER_PEER_MAX = 4;
@@ -33,10 +35,10 @@ export interface LateEvidencePorts {
   readonly bls: Pick<Bls, "verifyAggregate">;
   readonly domain: Domain;
   readonly mesh: Mesh;
-  readonly committee: (id: CommitteeId) => Promise<Committee | undefined>;
+  readonly committees: Pick<Committees, "get">;
   /** The certificates of a view that are only in memory. */
   readonly held: (epoch: Epoch, view: View) => readonly Certificate.Certificate[];
-  readonly save: (evidence: Evidence.Evidence, offence: Evidence.Offence) => void;
+  readonly evidence: Pick<EvidenceLog, "save">;
   /** Called when two finalizations conflict. */
   readonly forked: (fork: Fork) => void;
   readonly after: (ms: number) => AbortSignal;
@@ -87,7 +89,7 @@ export class LateEvidence {
     for (const other of held) {
       const offence = Evidence.offence(other.vote, certificate.vote);
       const evidence = { first: statement(other), second: statement(certificate) };
-      if (offence !== undefined) this.#ports.save(evidence, offence);
+      if (offence !== undefined) this.#ports.evidence.save(evidence, offence);
     }
     this.#passOn(finding, certificate, header);
     // Checked again, because a resume may have been applied during the verification.
@@ -129,15 +131,15 @@ export class LateEvidence {
   }
 
   async #committeeOf(epoch: Epoch): Promise<Committee | undefined> {
-    const { chain, committee } = this.#ports;
+    const { chain, committees } = this.#ports;
     const resumed = chain.resumes.find((taken) => taken.epoch === epoch);
-    if (resumed !== undefined) return committee(resumed.committee);
-    if (epoch === FIRST_EPOCH) return committee(CommitteeId(1n));
+    if (resumed !== undefined) return committees.get(resumed.committee);
+    if (epoch === FIRST_EPOCH) return committees.get(CommitteeId(1n));
     // The epoch of genesis has no committee.
     if (epoch < FIRST_EPOCH) return undefined;
     const height = await chain.handoverHeight(Epoch(epoch - 1n));
     const handover = height === undefined ? undefined : await chain.blockAt(height);
-    return handover === undefined ? undefined : committee(handover.header.nextCommittee);
+    return handover === undefined ? undefined : committees.get(handover.header.nextCommittee);
   }
 
   #verify(from: PeerId, certificate: Certificate.Certificate, committee: Committee): boolean {

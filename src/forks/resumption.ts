@@ -14,7 +14,9 @@ import * as Resume from "../protocol/Resume.ts";
 import { Epoch, NO_COMMITTEE, ValidatorId, type Height } from "../protocol/scalars.ts";
 import type { CancelTimer, Clock } from "../runtime/clock.ts";
 import type { Logger } from "../runtime/logger.ts";
+import type { OwnKeys } from "../signer/ownKeys.ts";
 import { seatedSigner, type Signer } from "../signer/signer.ts";
+import type { EvidenceLog } from "./evidenceLog.ts";
 
 /** How often signed resumes are rebroadcast. */
 export const RESUME_REPEAT_MS = 5_000;
@@ -30,14 +32,14 @@ export interface ResumptionPorts {
   readonly domain: Domain;
   readonly l1: L1View;
   readonly bls: Pick<Bls, "verify" | "aggregate">;
-  readonly signers: () => readonly Signer[];
+  readonly keys: Pick<OwnKeys, "signers">;
   readonly chain: ChainStore;
   readonly mesh: Mesh;
   /** The current epoch of this node. */
   readonly epoch: () => Epoch;
   /** Called when the result of `forbidsVoting` may have changed. */
   readonly changed: () => void;
-  readonly save: (evidence: Evidence.Evidence, offence: Evidence.Offence) => void;
+  readonly evidence: Pick<EvidenceLog, "save">;
   /** Called when the disk or the signer fails. */
   readonly fail: (error: unknown) => void;
 }
@@ -84,7 +86,7 @@ export class ResumeCollector {
    * about to.
    */
   forbidsVoting(epoch: Epoch): boolean {
-    const isSigned = this.#ports.signers().some((signer) => (signer.resumed()?.epoch ?? 0n) > epoch);
+    const isSigned = this.#ports.keys.signers().some((signer) => (signer.resumed()?.epoch ?? 0n) > epoch);
     return isSigned || (this.#pledged ?? 0n) > epoch;
   }
 
@@ -98,7 +100,7 @@ export class ResumeCollector {
   async sign(request: ResumeRequest): Promise<ResumeRefusal | undefined> {
     const refused = await this.#refusal(request);
     const committee = this.#ports.l1.committee(request.committee);
-    const signer = seatedSigner(this.#ports.signers(), committee?.members ?? []);
+    const signer = seatedSigner(this.#ports.keys.signers(), committee?.members ?? []);
     if (refused !== undefined || signer === undefined || committee === undefined)
       return refused ?? { code: "no-signer" };
     // Voting stops before the signature is requested, and restarts only if the signer refuses.
@@ -119,9 +121,9 @@ export class ResumeCollector {
   }
 
   async #refusal({ epoch, block, committee: id }: ResumeRequest): Promise<ResumeRefusal | undefined> {
-    const { signers, l1, chain } = this.#ports;
+    const { keys, l1, chain } = this.#ports;
     const client = l1.lightClient();
-    if (signers().length === 0) return { code: "no-signer" };
+    if (keys.signers().length === 0) return { code: "no-signer" };
     if (client === "live" || client === "unknown") return { code: "not-halted", lightClient: client };
     const committee = l1.committee(id);
     const checkpoint = l1.checkpoint();
@@ -129,7 +131,7 @@ export class ResumeCollector {
     const installed = checkpoint.committee === NO_COMMITTEE ? 1n : checkpoint.committee;
     if (id <= installed) return { code: "committee-not-newer", given: id, installed };
     if (!l1.isTrusted(id)) return { code: "committee-not-trusted", committee: id };
-    if (seatedSigner(signers(), committee.members) === undefined) return { code: "not-a-member", committee: id };
+    if (seatedSigner(keys.signers(), committee.members) === undefined) return { code: "not-a-member", committee: id };
     const height = await chain.heightOf(block);
     const header = height === undefined ? undefined : (await chain.blockAt(height))?.header;
     if (header === undefined) return { code: "unknown-block", block };
@@ -152,7 +154,7 @@ export class ResumeCollector {
 
   /** After a restart, signs the last resume again, because signatures are not stored. */
   #renew(): void {
-    for (const signer of this.#ports.signers()) this.#renewOf(signer);
+    for (const signer of this.#ports.keys.signers()) this.#renewOf(signer);
   }
 
   #renewOf(signer: Signer): void {
@@ -200,9 +202,9 @@ export class ResumeCollector {
 
   /** SIGN-8: a resume with this node's signature must be in the signer's record. */
   async #noticeOwnKey({ resume, signer: seat }: Resume.SignedResume): Promise<void> {
-    const { signers, l1, logger } = this.#ports;
+    const { keys, l1, logger } = this.#ports;
     const member = l1.committee(resume.committee)?.members[seat];
-    const signer = signers().find(({ publicKey }) => member !== undefined && equalBytes(member.key, publicKey));
+    const signer = keys.signers().find(({ publicKey }) => member !== undefined && equalBytes(member.key, publicKey));
     if (signer === undefined) return;
     const isKnown = await signer.observe({ kind: "resume", ...resume });
     if (!isKnown) logger.error("another machine is signing with this voting key", { ...resume });
@@ -240,7 +242,7 @@ export class ResumeCollector {
     for (const { vote: other } of own) {
       const evidence = { first: statement(other, validator), second: statement(vote, validator) };
       const offence = Evidence.offence(evidence.first.message, evidence.second.message);
-      if (offence !== undefined) this.#ports.save(evidence, offence);
+      if (offence !== undefined) this.#ports.evidence.save(evidence, offence);
     }
     const lowest = own[0];
     const isFull = own.length >= RESUMES_PER_SIGNER_MAX || this.#held.size >= RESUMES_HELD_MAX;

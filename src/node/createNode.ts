@@ -415,7 +415,7 @@ async function openCore(context: Context, wiring: Wiring): Promise<Core> {
   const store = parts.add("store", chain.store, (part) => part.close());
   const payloads = parts.add("payload files", chain.payloads, (part) => part.close());
   const logger = ports.logger.child({ part: "core" });
-  const core = new Core(
+  const core = await Core.open(
     {
       clock: ports.clock,
       random: ports.random,

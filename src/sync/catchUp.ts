@@ -1,9 +1,8 @@
 import { beginningOf, historyOf } from "../chain/beginning.ts";
 import type { ChainStore } from "../chain/chainStore.ts";
+import type { Committees } from "../chain/committees.ts";
 import { BLOCKS_MAX, type Answer, type BlocksAnswer } from "../chain/question.ts";
-import type { FinalBlock } from "../chain/records.ts";
 import type { Bls } from "../crypto/bls.ts";
-import type { Hash } from "../crypto/hash.ts";
 import type { L1View } from "../l1/follower/l1View.ts";
 import * as Certificate from "../protocol/Certificate.ts";
 import type { ClusterConfig } from "../protocol/ClusterConfig.ts";
@@ -11,12 +10,11 @@ import type { Committee } from "../protocol/Committee.ts";
 import type { Domain } from "../protocol/Domain.ts";
 import * as Header from "../protocol/Header.ts";
 import * as History from "../protocol/History.ts";
-import type { Contents } from "../protocol/Payload.ts";
-import { Height, type CommitteeId } from "../protocol/scalars.ts";
-import type { Vote } from "../protocol/Vote.ts";
-import { assert } from "../runtime/assert.ts";
+import { Height } from "../protocol/scalars.ts";
 import { sleep, type Clock } from "../runtime/clock.ts";
 import { timeLimit } from "../runtime/timeLimit.ts";
+import type { OwnKeys } from "../signer/ownKeys.ts";
+import type { BlockWriter } from "./blockWriter.ts";
 import { blaming, type Fetcher, type Judged, type Source } from "./fetcher.ts";
 import type { Payloads } from "./payloads.ts";
 
@@ -27,14 +25,6 @@ const NEWEST_MS = 1_000;
 /** If no source sends the next blocks within this time, they may not exist. */
 const STUCK_MS = 10_000;
 
-/** Consecutive final blocks. `certificate` finalizes the last one, and is undefined if a resume made them final. */
-export interface Finalized {
-  readonly blocks: readonly FinalBlock[];
-  readonly certificate: Certificate.Certificate | undefined;
-  /** By block hash, for the payloads that this node has hashed already. */
-  readonly contents?: ReadonlyMap<Hash, Contents> | undefined;
-}
-
 export interface SyncPorts {
   readonly clock: Clock;
   readonly config: ClusterConfig;
@@ -44,13 +34,9 @@ export interface SyncPorts {
   readonly chain: ChainStore;
   readonly fetcher: Fetcher;
   readonly payloads: Payloads;
-  readonly committee: (id: CommitteeId) => Promise<Committee | undefined>;
-  /** SIGN-8: called with a vote and the keys that have signed it. */
-  readonly signed: (vote: Vote, keys: readonly Uint8Array[]) => Promise<void>;
-  /** Called with blocks that have just become final, before they are stored. */
-  readonly announce: (final: Finalized) => void;
-  /** Called when the blocks up to this height are stored. */
-  readonly stored: (height: Height) => void;
+  readonly committees: Pick<Committees, "get">;
+  readonly keys: OwnKeys;
+  readonly writer: BlockWriter;
 }
 
 /** Verified blocks from a source. */
@@ -130,7 +116,7 @@ async function extend(ports: SyncPorts, newest: Height, signal: AbortSignal): Pr
   const limit = timeLimit(ports.clock, STUCK_MS, signal);
   try {
     const range = await nextRange(ports, ports.config.deltaMs, limit.signal);
-    return range !== undefined && (await store(ports, range, newest, signal));
+    return range !== undefined && (await ports.writer.store(range, newest, signal));
   } finally {
     limit.end();
   }
@@ -138,7 +124,7 @@ async function extend(ports: SyncPorts, newest: Height, signal: AbortSignal): Pr
 
 /** Fetches the blocks after this node's newest one. */
 export async function nextRange(ports: SyncPorts, patienceMs: number, signal: AbortSignal): Promise<Range | undefined> {
-  const committee = await ports.committee(beginningOf(ports.chain).committee);
+  const committee = await ports.committees.get(beginningOf(ports.chain).committee);
   if (committee === undefined) return undefined;
   return ports.fetcher.get({
     question: { kind: "blocks", from: Height(ports.chain.height + 1n), count: BLOCKS_MAX },
@@ -163,7 +149,7 @@ async function judge(ports: SyncPorts, committee: Committee, answer: Answer): Pr
   if (!checked.ok) return "false";
   const { keys, digest, signature } = checked.check;
   if (!bls.verifyAggregate(keys, digest, signature)) return "false";
-  await ports.signed(certificate.vote, keys);
+  await ports.keys.observe(certificate.vote, keys);
   return { value: { headers, certificate } };
 }
 
@@ -184,25 +170,4 @@ function isLinked(chain: ChainStore, headers: readonly Header.Header[]): boolean
 /** Returns whether L1 has a resume or may soon have one, in which case honest nodes can be on different branches. */
 function isResuming(l1: L1View): boolean {
   return l1.resumes().length > 0 || l1.lightClient() !== "live";
-}
-
-/** STORE-1: stores blocks with their payloads. Returns false if `signal` aborted it. */
-export async function store(
-  ports: SyncPorts,
-  { headers, certificate, contents }: Pick<Range, "headers"> & Partial<Omit<Finalized, "blocks">>,
-  newest: Height,
-  signal: AbortSignal,
-): Promise<boolean> {
-  const { chain, payloads, announce } = ports;
-  const fresh = headers.filter(({ height }) => height > chain.height);
-  const blocks = await payloads.fetchMissing(fresh, newest, signal);
-  if (blocks === undefined || signal.aborted) return false;
-  if (blocks.length === 0) return true;
-  let history = historyOf(chain);
-  assert(history.size === fresh[0]?.height, "blocks must be stored in order");
-  for (const header of fresh) history = History.append(history, Header.hash(header));
-  announce({ blocks, certificate, contents });
-  await chain.append(blocks, certificate, history);
-  ports.stored(chain.height);
-  return true;
 }

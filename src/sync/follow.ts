@@ -1,7 +1,7 @@
 import * as Header from "../protocol/Header.ts";
 import { expectPresent } from "../runtime/assert.ts";
 import { sleep } from "../runtime/clock.ts";
-import { nextRange, store, type SyncPorts } from "./catchUp.ts";
+import { nextRange, type SyncPorts } from "./catchUp.ts";
 
 /** This must exceed the time that a source waits for the next block before responding. */
 const PATIENCE_MS = 1_500;
@@ -17,7 +17,7 @@ export async function follow(ports: SyncPorts, signal: AbortSignal): Promise<voi
       continue;
     }
     const last = expectPresent(range.headers.at(-1), "a block");
-    if (!(await store(ports, range, last.height, signal))) return;
+    if (!(await ports.writer.store(range, last.height, signal))) return;
     if (Header.isHandover(last)) return;
   }
 }

@@ -1,4 +1,5 @@
 import type { ChainStore } from "../chain/chainStore.ts";
+import type { Committees } from "../chain/committees.ts";
 import { NO_PLACE, type PayloadPlace } from "../chain/payloadFiles.ts";
 import { PAYLOADS_MAX, type Answer } from "../chain/question.ts";
 import type { FinalBlock } from "../chain/records.ts";
@@ -6,10 +7,9 @@ import type { Hash } from "../crypto/hash.ts";
 import { disperse } from "../dispersal/dispersal.ts";
 import { shardLayout, type ShardLayout } from "../dispersal/shardLayout.ts";
 import * as ClusterConfig from "../protocol/ClusterConfig.ts";
-import type { Committee } from "../protocol/Committee.ts";
 import * as Header from "../protocol/Header.ts";
 import { EMPTY_NAMESPACES } from "../protocol/NamespaceTable.ts";
-import type { CommitteeId, Height } from "../protocol/scalars.ts";
+import type { Height } from "../protocol/scalars.ts";
 import { expectPresent } from "../runtime/assert.ts";
 import type { Logger } from "../runtime/logger.ts";
 import type { Fetcher, Judged } from "./fetcher.ts";
@@ -33,7 +33,7 @@ export interface PayloadPorts {
   readonly logger: Logger;
   /** How many recent blocks keep their payloads. Undefined keeps all payloads. */
   readonly retentionHeights: bigint | undefined;
-  readonly committee: (id: CommitteeId) => Promise<Committee | undefined>;
+  readonly committees: Pick<Committees, "get">;
 }
 
 /** Fetches and saves the payloads of final blocks. DA-4: honest members have them. */
@@ -146,7 +146,7 @@ export class Payloads {
 
   async #layoutOf(header: Header.Header): Promise<ShardLayout | undefined> {
     const { config } = this.#ports;
-    const committee = await this.#ports.committee(header.committee);
+    const committee = await this.#ports.committees.get(header.committee);
     if (committee === undefined) return undefined;
     const weights = committee.members.map(({ weight }) => weight);
     return shardLayout(weights, ClusterConfig.shardCount(config, weights.length));

@@ -5,7 +5,7 @@ import type { AppliedResume, L1View } from "../l1/follower/l1View.ts";
 import * as Header from "../protocol/Header.ts";
 import type { Height } from "../protocol/scalars.ts";
 import { timeLimit } from "../runtime/timeLimit.ts";
-import { store, type SyncPorts } from "./catchUp.ts";
+import type { SyncPorts } from "./catchUp.ts";
 import type { Judged } from "./fetcher.ts";
 
 /** The maximum number of headers in a branch. A node that is further behind first catches up using finalizations. */
@@ -33,7 +33,7 @@ export function dueResume(chain: ChainStore, l1: L1View): AppliedResume | undefi
  */
 export async function takeResume(ports: ResumePorts, resume: AppliedResume, signal: AbortSignal): Promise<boolean> {
   const { chain } = ports;
-  if ((await ports.committee(resume.committee)) === undefined) return false;
+  if ((await ports.committees.get(resume.committee)) === undefined) return false;
   const commonHeight = await ownHeight(chain, resume.block);
   const branch =
     commonHeight === undefined ? await branchTo(ports, resume.block, signal) : { commonHeight, headers: [] };
@@ -44,7 +44,7 @@ export async function takeResume(ports: ResumePorts, resume: AppliedResume, sign
   ports.rolledBack();
   for (let at = 0; at < branch.headers.length; at += APPEND_BLOCKS_MAX) {
     const headers = branch.headers.slice(at, at + APPEND_BLOCKS_MAX);
-    if (!(await store(ports, { headers }, resume.height, signal))) return false;
+    if (!(await ports.writer.store({ headers }, resume.height, signal))) return false;
   }
   await chain.takeResume(resume);
   return true;

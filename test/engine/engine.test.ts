@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from "vitest";
 
 import { numberOf } from "../../src/chain/question.ts";
-import { CURRENT_BLOCK_AGE_MS } from "../../src/engine/engine.ts";
+import { CURRENT_BLOCK_AGE_MS } from "../../src/engine/finalizer.ts";
 import { SHARDS_PAUSE_MS } from "../../src/engine/payloads.ts";
 import type { Message } from "../../src/mesh/message.ts";
 import type { PeerId } from "../../src/network/transport.ts";

@@ -75,18 +75,24 @@ async function setUp(final: number) {
       clock,
       chain,
       config,
-      state: () => state,
-      opened: () => undefined,
+      payloads: { opened: () => undefined },
       logger: { ...silentLogger, warn: (message) => warnings.push(message) },
-      finalPayload: (block) => {
-        asked.push(block);
-        return lost.has(block) ? Promise.resolve(undefined) : chain.payload(block);
+      included: {
+        payloadOf: (block) => {
+          asked.push(block);
+          return lost.has(block) ? Promise.resolve(undefined) : chain.payload(block);
+        },
       },
       changed: () => {
         changes += 1;
       },
-      failed: (error) => {
-        throw error;
+      driver: {
+        get state() {
+          return state;
+        },
+        fail: (error) => {
+          throw error;
+        },
       },
     },
     new AbortController().signal,

@@ -56,9 +56,11 @@ function lateEvidence(changes: Partial<LateEvidencePorts> = {}): LateEvidence {
     bls: fakeBls,
     mesh: made.mesh,
     l1: fixedL1(members),
-    committee: () => Promise.resolve(committee),
+    committees: { get: () => Promise.resolve(committee) },
     held: () => [],
-    save: ({ first, second }, offence) => saved.push({ offence, signers: [first.signers, second.signers] }),
+    evidence: {
+      save: ({ first, second }, offence) => saved.push({ offence, signers: [first.signers, second.signers] }),
+    },
     forked: (fork) => forks.push(fork),
     after: () => never,
     ...changes,

@@ -70,13 +70,15 @@ async function world(l1: Partial<L1View> = {}, changes: Partial<ResumptionPorts>
     bls: fakeBls,
     mesh: made.mesh,
     l1: { ...haltedL1, ...l1 },
-    signers: () => [signer],
+    keys: { signers: () => [signer] },
     chain: await ChainStore.open(createMemoryStore(), await memoryPayloads(), Genesis.header(config)),
     epoch: () => epoch,
     changed: () => undefined,
-    save: (found, offence) => {
-      evidence.push(found);
-      offences.push(offence);
+    evidence: {
+      save: (found, offence) => {
+        evidence.push(found);
+        offences.push(offence);
+      },
     },
     fail: (error) => {
       throw error;
@@ -197,7 +199,9 @@ describe("an operator's decision to resume", () => {
 
   it("RESUME-1: is refused without a signer, or for an epoch that this node follows, even if L1 would accept it", async () => {
     const { resume } = signedBy(0);
-    expect(await (await world({}, { signers: () => [] })).resumption.sign(resume)).toEqual({ code: "no-signer" });
+    expect(await (await world({}, { keys: { signers: () => [] } })).resumption.sign(resume)).toEqual({
+      code: "no-signer",
+    });
     const { resumption } = await world({}, { epoch: () => Epoch(3n) });
     expect(await resumption.sign(resume)).toEqual({ code: "epoch-followed", given: 3n, followed: 3n });
     expect(await resumption.sign({ ...resume, epoch: Epoch(4n) })).toBeUndefined();
@@ -226,19 +230,19 @@ describe("an operator's decision to resume", () => {
     };
     const made = await world(
       {},
-      { signers: () => [refusing], changed: () => barred.push(made.resumption.forbidsVoting(epoch)) },
+      { keys: { signers: () => [refusing] }, changed: () => barred.push(made.resumption.forbidsVoting(epoch)) },
     );
     expect(await made.resumption.sign(signedBy(3).resume)).toMatchObject({ code: "signer-refused" });
     expect(barred).toEqual([true, false]);
     const signed = { ...plainSigner(fakeBls, secret, domain), resumed: () => signedBy(3).resume };
-    const { resumption } = await world({}, { signers: () => [signed] });
+    const { resumption } = await world({}, { keys: { signers: () => [signed] } });
     expect([2n, 3n].map((at) => resumption.forbidsVoting(Epoch(at)))).toEqual([true, false]);
   });
 
   it("RESUME-2: is rebroadcast from the signer's record after a restart", async () => {
     const secret = expectPresent(secrets[3], "a member");
     const signer = { ...plainSigner(fakeBls, secret, domain), resumed: () => signedBy(3).resume };
-    const { resumption, sent, settle, clock } = await world({}, { signers: () => [signer] });
+    const { resumption, sent, settle, clock } = await world({}, { keys: { signers: () => [signer] } });
     resumption.start();
     await settle();
     clock.advance(RESUME_REPEAT_MS);

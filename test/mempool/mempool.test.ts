@@ -21,6 +21,7 @@ import {
 } from "../../src/mempool/mempool.ts";
 import { LISTED_MAX } from "../../src/protocol/HandoverIndex.ts";
 import { NamespaceId } from "../../src/protocol/scalars.ts";
+import { keyOf } from "../../src/protocol/Transaction.ts";
 
 function plain(namespace: number, label: string, bytes = 10): HashedTransaction {
   const envelope = new Uint8Array(bytes);
@@ -55,14 +56,14 @@ describe("add", () => {
     expect(add(target, plain(1, "a"), "y", 0)).toMatchObject({ code: "known" });
     expect(add(target, plain(2, "a"), "x", 0)).toBeUndefined();
     const { namespace, hash } = plain(1, "a");
-    markIncluded(target, [Transaction.keyOf(namespace, hash)]);
-    expect(target.entries.has(Transaction.keyOf(namespace, hash))).toBe(false);
+    markIncluded(target, [keyOf(namespace, hash)]);
+    expect(target.entries.has(keyOf(namespace, hash))).toBe(false);
     expect(add(target, plain(1, "a"), "x", 0)).toMatchObject({ code: "already-included" });
   });
 
   it("MEM-2: remembers included transactions up to the limit, and then forgets the oldest", () => {
     const target = pool({ maxIncluded: 3 });
-    const keys = ["a", "b", "c", "d"].map((label) => Transaction.keyOf(NamespaceId(1n), plain(1, label).hash));
+    const keys = ["a", "b", "c", "d"].map((label) => keyOf(NamespaceId(1n), plain(1, label).hash));
     markIncluded(target, keys.slice(0, 3));
     expect(add(target, plain(1, "a"), "x", 0)).toBeDefined();
     markIncluded(target, keys.slice(3));
@@ -85,7 +86,7 @@ describe("add", () => {
     while (add(target, plain(1, `flood ${String(taken)}`, 0), "flooder", 0) === undefined) taken += 1;
     expect(taken).toBe(50);
     expect(add(target, plain(1, "late", 0), "user", 0)).toBeUndefined();
-    expect(target.entries.has(Transaction.keyOf(before.namespace, before.hash))).toBe(true);
+    expect(target.entries.has(keyOf(before.namespace, before.hash))).toBe(true);
   });
 
   it("MEM-3: maintains its totals and limits over any sequence of operations", () => {
@@ -101,7 +102,7 @@ describe("add", () => {
         for (const { source, label, bytes, include } of steps) {
           const transaction = plain(1, `tx ${String(label)}`, bytes);
           add(target, transaction, source, 0);
-          if (include) markIncluded(target, [Transaction.keyOf(transaction.namespace, transaction.hash)]);
+          if (include) markIncluded(target, [keyOf(transaction.namespace, transaction.hash)]);
           const entries = [...target.entries.values()];
           const sum = entries.reduce((total, entry) => total + entry.transaction.envelope.length + ENTRY_BYTES, 0);
           expect(target.bytes).toBe(sum);
@@ -170,7 +171,7 @@ describe("passedOver", () => {
     add(target, plain(1, "other"), "y", 0);
     countCrowded(target);
     expect([passedOver(target, "x"), passedOver(target, "y")]).toEqual([3, 1]);
-    markIncluded(target, [Transaction.keyOf(NamespaceId(1n), plain(1, "first").hash)]);
+    markIncluded(target, [keyOf(NamespaceId(1n), plain(1, "first").hash)]);
     expect(passedOver(target, "x")).toBe(1);
   });
 });
@@ -182,7 +183,7 @@ describe("hashOf", () => {
     add(target, waiting, "x", 0);
     expect(hashOf(target, waiting.envelope.slice())).toBe(waiting.hash);
     expect(hashOf(target, plain(1, "b").envelope)).toBeUndefined();
-    markIncluded(target, [Transaction.keyOf(waiting.namespace, waiting.hash)]);
+    markIncluded(target, [keyOf(waiting.namespace, waiting.hash)]);
     expect(hashOf(target, waiting.envelope)).toBeUndefined();
     expect(target.byChecksum.size).toBe(0);
   });
@@ -234,7 +235,7 @@ describe("select", () => {
     for (let i = 0; i < SKIPPED_MAX; i++) add(target, plain(2, `other ${String(i)}`), "x", 0);
     add(target, plain(1, "last"), "x", 0);
     expect(labels(select(target, room, NONE))).toEqual(["first", "last"]);
-    markIncluded(target, [Transaction.keyOf(NamespaceId(1n), plain(1, "last").hash)]);
+    markIncluded(target, [keyOf(NamespaceId(1n), plain(1, "last").hash)]);
     add(target, plain(2, "one too many"), "x", 0);
     add(target, plain(1, "behind it"), "x", 0);
     expect(labels(select(target, room, NONE))).toEqual(["first"]);
@@ -286,7 +287,7 @@ describe("select", () => {
   it("MEM-1: skips transactions that are in unfinalized ancestors", () => {
     const target = pool();
     for (const label of ["a", "b", "c"]) add(target, plain(1, label), "x", 0);
-    const excluded = new Set([Transaction.keyOf(NamespaceId(1n), plain(1, "a").hash)]);
+    const excluded = new Set([keyOf(NamespaceId(1n), plain(1, "a").hash)]);
     expect(labels(select(target, ROOM, excluded))).toEqual(["b", "c"]);
   });
 

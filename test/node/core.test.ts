@@ -45,9 +45,9 @@ async function coreWith(
     l1: { ...everyCommittee, ...l1 },
     ports: { gateways, ...ports },
   });
-  for (let times = 0; times < 50 && isolated.core.chain?.height !== BigInt(headers.length); times++)
+  for (let times = 0; times < 50 && isolated.core.chain.height !== BigInt(headers.length); times++)
     await pass(isolated, 200);
-  expect(isolated.core.chain?.height).toBe(BigInt(headers.length));
+  expect(isolated.core.chain.height).toBe(BigInt(headers.length));
   return isolated;
 }
 
@@ -109,7 +109,7 @@ describe("a node", () => {
         }
       }
     }
-    expect(isolated.core.chain?.tip?.header).toEqual(own.at(-1));
+    expect(isolated.core.chain.tip?.header).toEqual(own.at(-1));
   });
 
   it("EPOCH-3: sends the handover, at a limited rate, to a member that is stuck in an old epoch", async () => {
@@ -140,7 +140,7 @@ describe("a node", () => {
       return (await outcome).kind;
     };
     expect(await submit()).toBe("duplicate");
-    const genesis = Header.hash(expectPresent((await isolated.core.chain?.blockAt(Height(0n)))?.header, "genesis"));
+    const genesis = Header.hash(expectPresent((await isolated.core.chain.blockAt(Height(0n)))?.header, "genesis"));
     applied.push({ epoch: Epoch(2n), committee: CommitteeId(2n), block: genesis, height: Height(0n) });
     for (const listener of listeners) listener();
     await pass(isolated, 3_000);

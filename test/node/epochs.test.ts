@@ -1,12 +1,14 @@
 import { describe, expect, it } from "vitest";
 
-import type { Ending } from "../../src/engine/engine.ts";
-import { runEpochs, type Stages } from "../../src/node/core/epochs.ts";
+import type { Ending } from "../../src/engine/driver.ts";
+import { runEpochs } from "../../src/node/core/epochs.ts";
 import { AssertionError } from "../../src/runtime/assert.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
 import { membersFrom } from "../engine/support/fourMembers.ts";
 import { manualClock } from "../support/manualClock.ts";
 import { until } from "../sync/source.ts";
+
+type Stages = Parameters<typeof runEpochs>[0];
 
 /** The outcome of an epoch, or "no seat" if this node is not in its committee. */
 type Turn = Ending | Error | "no seat";

@@ -62,7 +62,7 @@ async function startFour(transportSeeds: readonly number[] = [0x10, 0x11, 0x12, 
   }));
   const cores = await Promise.all(
     [...transports].map(async ([byte, transport]) => {
-      return new Core(
+      return Core.open(
         {
           clock: systemClock,
           random: systemRandom,

@@ -81,7 +81,7 @@ describe("a message that our code cannot handle", () => {
     world.isBroken = false;
     expect([isolated.penalties, isolated.errors]).toEqual([["unhandled-message"], ["a message could not be handled"]]);
     await answerAll(isolated, asked.slice(1), answer);
-    expect(isolated.core.chain?.height).toBe(1n);
+    expect(isolated.core.chain.height).toBe(1n);
   });
 });
 

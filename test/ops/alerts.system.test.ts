@@ -14,7 +14,7 @@ import { createRemoteMetrics } from "../../relayer/metrics/remoteMetrics.ts";
 import type { SlotRecord } from "../../relayer/tx/records.ts";
 import type { Output } from "../../src/consensus/output.ts";
 import { ZERO_HASH } from "../../src/crypto/hash.ts";
-import type { EngineObserver } from "../../src/engine/engine.ts";
+import type { EngineObserver } from "../../src/engine/environment.ts";
 import { measureLag } from "../../src/gateway/lagMetrics.ts";
 import type { LightClientState } from "../../src/l1/follower/l1View.ts";
 import type { NodeProblem } from "../../src/node/health/problems.ts";

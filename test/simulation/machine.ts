@@ -92,7 +92,7 @@ export class Machine {
     const keys = this.remoteKeys?.(clock) ?? (await this.#keys(clock, bls));
     const joined = network.join(options.peer, clock, options.side);
     const transport = options.tamper?.(joined) ?? joined;
-    const core = new Core(
+    const core = await Core.open(
       {
         clock,
         random,

@@ -30,13 +30,13 @@ export function readable(core: Core, { limits }: ClusterConfig): ReadableNode {
     status: () => Promise.resolve(core.status()),
     blockAt: async (height) => {
       const { chain } = core;
-      const block = chain === undefined || height > chain.height ? undefined : await chain.blockAt(height);
+      const block = height > chain.height ? undefined : await chain.blockAt(height);
       return block && { hash: Header.hash(block.header), header: block.header, payloadBytes: block.place.length };
     },
     payload: async (height) => {
       const { chain } = core;
-      const block = chain === undefined || height > chain.height ? undefined : await chain.blockAt(height);
-      const bytes = block && (await chain?.payload(Header.hash(block.header)));
+      const block = height > chain.height ? undefined : await chain.blockAt(height);
+      const bytes = block && (await chain.payload(Header.hash(block.header)));
       if (block !== undefined && bytes === undefined) void core.restorePayload(height);
       const decoded = bytes && Payload.decode(bytes, limits);
       if (decoded !== undefined && !decoded.ok) throw new Error(`payload ${String(height)} does not decode`);

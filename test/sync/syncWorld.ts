@@ -8,10 +8,13 @@ import * as Header from "../../src/protocol/Header.ts";
 import * as History from "../../src/protocol/History.ts";
 import * as NamespaceTable from "../../src/protocol/NamespaceTable.ts";
 import * as Payload from "../../src/protocol/Payload.ts";
-import { Epoch, Height, NamespaceId, NO_COMMITTEE, View } from "../../src/protocol/scalars.ts";
+import { Epoch, Height, NamespaceId, NO_COMMITTEE, View, type CommitteeId } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
+import { Supervisor } from "../../src/runtime/supervisor.ts";
+import { OwnKeys } from "../../src/signer/ownKeys.ts";
+import { BlockWriter } from "../../src/sync/blockWriter.ts";
 import type { SyncPorts } from "../../src/sync/catchUp.ts";
 import { Fetcher, type Source } from "../../src/sync/fetcher.ts";
 import { Payloads } from "../../src/sync/payloads.ts";
@@ -59,10 +62,18 @@ export async function syncWorld(sources: readonly Source[], options: SyncOptions
   const disk = new SimulatedDisk(seededRandom(1n));
   const chain = await ChainStore.open(createMemoryStore(), await memoryPayloads(disk), Genesis.header(config));
   const fetcher = new Fetcher(clock, seededRandom(1n), () => sources);
-  const committee: SyncPorts["committee"] = (id) => Promise.resolve(l1.committee(id));
+  const committees = { get: (id: CommitteeId) => Promise.resolve(l1.committee(id)) };
   const { retentionHeights } = options;
-  const payloads = new Payloads({ chain, fetcher, config, logger: silentLogger, retentionHeights, committee });
+  const payloads = new Payloads({ chain, fetcher, config, logger: silentLogger, retentionHeights, committees });
   const announced: Height[] = [];
+  const writer = new BlockWriter({
+    chain,
+    payloads,
+    supervisor: new Supervisor(silentLogger),
+    retentionHeights: undefined,
+  });
+  writer.onFinal(({ blocks }) => announced.push(...blocks.map(({ header }) => header.height)));
+  const keys = new OwnKeys(undefined, silentLogger);
   const ports: SyncPorts = {
     clock,
     config,
@@ -72,10 +83,9 @@ export async function syncWorld(sources: readonly Source[], options: SyncOptions
     chain,
     fetcher,
     payloads,
-    committee,
-    signed: () => Promise.resolve(),
-    announce: ({ blocks }) => announced.push(...blocks.map(({ header }) => header.height)),
-    stored: () => undefined,
+    committees,
+    keys,
+    writer,
   };
   return { ports, chain, clock, disk, announced, until: (work) => until(work, clock, STEP_MS) };
 }

@@ -1,4 +1,3 @@
-import type { Event } from "../../consensus/input.ts";
 import type { Build, Finalized } from "../../consensus/output.ts";
 import type { State } from "../../consensus/state.ts";
 import type { Hash } from "../../crypto/hash.ts";
@@ -14,6 +13,7 @@ import * as Payload from "../../protocol/Payload.ts";
 import type { View } from "../../protocol/scalars.ts";
 import * as Transaction from "../../protocol/Transaction.ts";
 import type { CancelTimer, Clock } from "../../runtime/clock.ts";
+import type { Driver } from "../driver.ts";
 import type { Indexer } from "../indexer.ts";
 import type { Members } from "../members.ts";
 import type { PayloadKeeper } from "../payloads.ts";
@@ -43,12 +43,10 @@ export interface BuilderPorts {
   readonly leases: LeaseBook;
   readonly budget: BlockBudget;
   readonly payloads: PayloadKeeper;
-  readonly state: () => State;
+  readonly driver: Pick<Driver, "state" | "feed">;
   /** Whether this node knows the transactions of all final blocks. */
   readonly knowsAllPayloads: () => boolean;
-  /** INDEX-5: computes a handover's index, once this node has all the payloads that it covers. */
-  readonly indexOn: Indexer["indexOn"];
-  readonly feed: (event: Event) => void;
+  readonly indexer: Pick<Indexer, "indexOn">;
 }
 
 /** Builds this node's blocks. If no transactions arrive within `emptyBlockDelayMs`, it builds an empty block. */
@@ -107,9 +105,9 @@ export class Builder {
 
   /** Returns false to try again later. `isLast` means that this is the last attempt. */
   #tryBuild(output: Build, isLast: boolean): boolean {
-    const { clock, config, leases, mempool, budget, members, payloads, feed } = this.#ports;
+    const { clock, config, leases, mempool, budget, members, payloads, driver } = this.#ports;
     const { epoch, view, parent } = output;
-    const state = this.#ports.state();
+    const { state } = this.#ports.driver;
     if (state.epoch !== epoch || state.view !== view) return true;
     const isEarly = clock.monotonicMs() < this.#nextFromMs && mempool.bytes < FULL_SHARE * budget.bytes;
     if (isEarly && !isLast) return false;
@@ -125,7 +123,7 @@ export class Builder {
     if (index === undefined && !isLast) return false;
     const built = index && buildBlock(this.#ports, members, output, [...transactions, ...index]);
     if (built === undefined) {
-      feed({ type: "build-failed", epoch, view });
+      driver.feed({ type: "build-failed", epoch, view });
       return true;
     }
     this.#proposed = {
@@ -138,12 +136,12 @@ export class Builder {
     budget.built(built.opened.bytes.length);
     this.proposed();
     payloads.keepBuilt(built.header, view, built.dispersal, built.opened);
-    feed({ type: "built", epoch, view, header: built.header });
+    driver.feed({ type: "built", epoch, view, header: built.header });
     return true;
   }
 
   #index(parent: Header.Header, transactions: readonly HashedTransaction[]): readonly HashedTransaction[] | undefined {
-    const index = this.#ports.indexOn(parent, HandoverIndex.listed(Payload.fromTransactions(transactions)));
+    const index = this.#ports.indexer.indexOn(parent, HandoverIndex.listed(Payload.fromTransactions(transactions)));
     return index && [{ ...index, hash: Transaction.hash(index) }];
   }
 

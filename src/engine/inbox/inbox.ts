@@ -1,10 +1,10 @@
 import type { ViewAnswer } from "../../chain/question.ts";
 import type { Context } from "../../consensus/context.ts";
-import type { Event } from "../../consensus/input.ts";
 import { refuseCertificate, refuseProposal, refuseVote } from "../../consensus/admission.ts";
 import { isFault, type Rejection } from "../../consensus/rejection.ts";
-import { headerOf, recordOf, type State } from "../../consensus/state.ts";
+import { headerOf, recordOf } from "../../consensus/state.ts";
 import type { Bls } from "../../crypto/bls.ts";
+import type { ForkGuard } from "../../forks/forkGuard.ts";
 import type { Body, EpochMessage, ProposalMessage, VoteMessage } from "../../mesh/message.ts";
 import type { Mesh } from "../../mesh/mesh.ts";
 import type { PeerId } from "../../network/transport.ts";
@@ -14,6 +14,8 @@ import * as Header from "../../protocol/Header.ts";
 import * as Proposal from "../../protocol/Proposal.ts";
 import { verified } from "../../protocol/Verified.ts";
 import * as Vote from "../../protocol/Vote.ts";
+import type { OwnKeys } from "../../signer/ownKeys.ts";
+import type { Driver } from "../driver.ts";
 import type { Members } from "../members.ts";
 import type { PayloadKeeper } from "../payloads.ts";
 
@@ -26,14 +28,11 @@ export interface InboxPorts {
   readonly mesh: Pick<Mesh, "penalize" | "blame">;
   readonly payloads: PayloadKeeper;
   readonly context: Context;
-  readonly state: () => State;
-  readonly feed: (event: Event) => void;
+  readonly driver: Pick<Driver, "state" | "feed">;
   /** Called when a leader has proposed a block. */
   readonly proposed: () => void;
-  /** SIGN-8: called with a vote and the keys that signed it. */
-  readonly signed: (vote: Vote.Vote, keys: readonly Uint8Array[]) => Promise<void>;
-  /** ACC-5: called with a certificate for a past view. */
-  readonly late: (from: PeerId, certificate: Certificate.Certificate, header: Header.Header | undefined) => void;
+  readonly keys: Pick<OwnKeys, "observe">;
+  readonly forks: Pick<ForkGuard, "compare">;
 }
 
 /** Validates members' messages before they reach consensus. The work is charged to the sender (LIMIT-1). */
@@ -65,7 +64,7 @@ export class Inbox {
       if (certificate.vote.epoch === context.epoch) this.#onCertificate(from, certificate, header);
     }
     if (proposal?.epoch === context.epoch) this.#onFetchedProposal(from, proposal);
-    if (header !== undefined) this.#ports.feed({ type: "headers", from, headers: [header] });
+    if (header !== undefined) this.#ports.driver.feed({ type: "headers", from, headers: [header] });
   }
 
   #penalize(from: PeerId, why: string): void {
@@ -103,40 +102,40 @@ export class Inbox {
    * payload can therefore always be attributed.
    */
   #onLeadersProposal(from: PeerId, { proposal, body }: ProposalMessage): void {
-    const { context, members, mesh, state } = this.#ports;
+    const { context, members, mesh, driver } = this.#ports;
     if (members.peers[proposal.leader] !== from) {
       this.#refuseOther(from, "proposal-of-another");
       return;
     }
-    const rejection = refuseProposal(context, state(), proposal);
+    const rejection = refuseProposal(context, driver.state, proposal);
     if (rejection?.code === "duplicate") this.#takeBody(from, proposal, body);
     if (!this.#isWanted(from, rejection)) return;
     // PROP-8: the connection shows who sent it, so the signature can wait until it is verified with the other votes.
-    const isFirst = recordOf(state(), proposal.view).proposals.length === 0;
+    const isFirst = recordOf(driver.state, proposal.view).proposals.length === 0;
     if (isFirst || this.#verify(from, proposal)) this.#take(from, proposal, body, !isFirst);
     else mesh.penalize(from, "invalid-signature", "proposal");
   }
 
   /** PROP-8: an invalid signature is not the sender's fault, because the sender may not have verified it. */
   #onFetchedProposal(from: PeerId, proposal: Proposal.Proposal): void {
-    const { context, state } = this.#ports;
-    if (!this.#isWanted(from, refuseProposal(context, state(), proposal))) return;
+    const { context, driver } = this.#ports;
+    if (!this.#isWanted(from, refuseProposal(context, driver.state, proposal))) return;
     if (this.#verify(from, proposal)) this.#take(from, proposal, { kind: "none" }, true);
   }
 
   #verify(from: PeerId, proposal: Proposal.Proposal): boolean {
-    const { members, domain, bls, signed } = this.#ports;
+    const { members, domain, bls, keys } = this.#ports;
     const check = Proposal.check(proposal, members.committee, domain);
     if (check === undefined || !bls.verifyAggregate(check.keys, check.digest, check.signature)) return false;
-    this.#guard(from, signed(Proposal.vote(proposal).vote, check.keys));
+    this.#guard(from, keys.observe(Proposal.vote(proposal).vote, check.keys));
     return true;
   }
 
   #take(from: PeerId, proposal: Proposal.Proposal, body: Body, isVerified: boolean): void {
-    const { payloads, feed, proposed } = this.#ports;
+    const { payloads, driver, proposed } = this.#ports;
     payloads.learn(proposal.header, proposal.view);
     this.#takeBody(from, proposal, body);
-    feed({ type: "proposal", from, proposal, isVerified });
+    driver.feed({ type: "proposal", from, proposal, isVerified });
     proposed();
   }
 
@@ -156,30 +155,30 @@ export class Inbox {
   }
 
   #onVote(from: PeerId, { signed, shards }: VoteMessage): void {
-    const { context, members, payloads, state, feed } = this.#ports;
+    const { context, members, payloads, driver } = this.#ports;
     const { vote, signer } = signed;
     // VOTE-1: a vote must arrive over the voter's own connection. A peer may have several seats (PEERS-2).
     if (members.peers[signer] !== from) {
       this.#refuseOther(from, "vote-of-another");
       return;
     }
-    if (!this.#isWanted(from, refuseVote(context, state(), signed))) return;
+    if (!this.#isWanted(from, refuseVote(context, driver.state, signed))) return;
     if (shards !== undefined && vote.kind === "notarize") {
       const fault = payloads.takeShards(vote.block, signer, shards);
       if (fault !== undefined) this.#penalize(from, fault.code);
     }
-    feed({ type: "vote", from, vote: signed });
+    driver.feed({ type: "vote", from, vote: signed });
   }
 
   #onCertificate(from: PeerId, certificate: Certificate.Certificate, header: Header.Header | undefined): void {
-    const { context, members, domain, state, feed, signed, late } = this.#ports;
+    const { context, members, domain, driver, keys, forks } = this.#ports;
     const { vote } = certificate;
-    const rejection = refuseCertificate(context, state(), certificate);
+    const rejection = refuseCertificate(context, driver.state, certificate);
     const isKnown = rejection?.code === "duplicate";
     // ACC-5: a finalization for an old view may contradict a part of the chain that consensus no longer holds.
-    const isPassed = vote.kind === "finalize" && vote.view <= state().anchorView && !isKnown;
+    const isPassed = vote.kind === "finalize" && vote.view <= driver.state.anchorView && !isKnown;
     const isOver = rejection?.code === "stale-view" || rejection?.code === "not-running";
-    if (isPassed || isOver) late(from, certificate, header);
+    if (isPassed || isOver) forks.compare(from, certificate, header);
     if (isKnown) this.#takeHeader(from, vote, header);
     if (!this.#isWanted(from, rejection)) return;
     const checked = Certificate.checkWeight(certificate, members.committee, domain);
@@ -188,15 +187,15 @@ export class Inbox {
       return;
     }
     if (!this.#isSigned(from, checked.check)) return;
-    this.#guard(from, signed(vote, checked.check.keys));
-    feed({ type: "certificate", from, certificate: verified(certificate) });
+    this.#guard(from, keys.observe(vote, checked.check.keys));
+    driver.feed({ type: "certificate", from, certificate: verified(certificate) });
     this.#takeHeader(from, vote, header);
   }
 
   /** NOTAR-6: the header may be new even if the certificate is not. */
   #takeHeader(from: PeerId, vote: Vote.Vote, header: Header.Header | undefined): void {
     const block = Vote.block(vote);
-    if (header === undefined || block === undefined || headerOf(this.#ports.state(), block) !== undefined) return;
-    if (Header.hash(header) === block) this.#ports.feed({ type: "headers", from, headers: [header] });
+    if (header === undefined || block === undefined || headerOf(this.#ports.driver.state, block) !== undefined) return;
+    if (Header.hash(header) === block) this.#ports.driver.feed({ type: "headers", from, headers: [header] });
   }
 }

@@ -1,10 +1,10 @@
-import type { Event } from "../../consensus/input.ts";
 import type { VerifyConflict, VerifyVotes } from "../../consensus/output.ts";
 import type { Bls } from "../../crypto/bls.ts";
 import type { Mesh } from "../../mesh/mesh.ts";
 import * as Committee from "../../protocol/Committee.ts";
 import type { Domain } from "../../protocol/Domain.ts";
 import * as Vote from "../../protocol/Vote.ts";
+import type { Driver } from "../driver.ts";
 import type { Members } from "../members.ts";
 
 export interface SignatureCheckPorts {
@@ -12,7 +12,7 @@ export interface SignatureCheckPorts {
   readonly domain: Domain;
   readonly bls: Pick<Bls, "verify" | "verifiedSum" | "aggregate">;
   readonly mesh: Pick<Mesh, "self" | "work" | "penalize">;
-  readonly feed: (event: Event) => void;
+  readonly driver: Pick<Driver, "feed">;
 }
 
 /**
@@ -20,7 +20,7 @@ export interface SignatureCheckPorts {
  * (VOTE-3).
  */
 export function verifyVotes(ports: SignatureCheckPorts, { vote, votes }: VerifyVotes): void {
-  const { members, domain, bls, mesh, feed } = ports;
+  const { members, domain, bls, mesh, driver } = ports;
   const keyOf = (signer: number): Uint8Array => Committee.member(members.committee, signer).key;
   const digest = Vote.digest(vote, domain);
   const keys = votes.map(({ signer }) => keyOf(signer));
@@ -28,7 +28,7 @@ export function verifyVotes(ports: SignatureCheckPorts, { vote, votes }: VerifyV
   const sum = bls.verifiedSum(keys, digest, signatures);
   if (sum !== undefined) {
     const valid = votes.map(({ signer }) => signer);
-    feed({ type: "votes-verified", vote, valid, invalid: [], aggregate: sum });
+    driver.feed({ type: "votes-verified", vote, valid, invalid: [], aggregate: sum });
     return;
   }
   const invalid = new Set<number>();
@@ -36,7 +36,7 @@ export function verifyVotes(ports: SignatureCheckPorts, { vote, votes }: VerifyV
   let left = unchecked.length;
   const conclude = (): void => {
     const valid = votes.filter(({ signer }) => !invalid.has(signer));
-    feed({
+    driver.feed({
       type: "votes-verified",
       vote,
       valid: valid.map(({ signer }) => signer),
@@ -59,7 +59,7 @@ export function verifyVotes(ports: SignatureCheckPorts, { vote, votes }: VerifyV
 
 /** VOTE-4: checks two votes that contradict each other. */
 export function verifyConflict(ports: SignatureCheckPorts, { vote, against }: VerifyConflict): void {
-  const { members, domain, bls, mesh, feed } = ports;
+  const { members, domain, bls, mesh, driver } = ports;
   const peer = members.peers[vote.signer] ?? mesh.self;
   const isSigned = (signed: Vote.SignedVote): boolean => {
     const { key } = Committee.member(members.committee, signed.signer);
@@ -70,6 +70,6 @@ export function verifyConflict(ports: SignatureCheckPorts, { vote, against }: Ve
     const isAgainstValid = against.type === "certificate" || isSigned(against.vote);
     // Both votes came over the connection of this peer, so it is to blame for an invalid one.
     if (!isVoteValid || !isAgainstValid) mesh.penalize(peer, "invalid-signature", "conflicting votes");
-    feed({ type: "conflict-verified", vote, against, isVoteValid, isAgainstValid });
+    driver.feed({ type: "conflict-verified", vote, against, isVoteValid, isAgainstValid });
   });
 }

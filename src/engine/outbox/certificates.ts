@@ -1,10 +1,11 @@
-import { headerOf, type State } from "../../consensus/state.ts";
+import { headerOf } from "../../consensus/state.ts";
 import type { Mesh } from "../../mesh/mesh.ts";
 import type { Certificate } from "../../protocol/Certificate.ts";
 import type * as Header from "../../protocol/Header.ts";
 import { View } from "../../protocol/scalars.ts";
 import * as Vote from "../../protocol/Vote.ts";
 import type { CancelTimer, Clock } from "../../runtime/clock.ts";
+import type { Driver } from "../driver.ts";
 import type { Members } from "../members.ts";
 
 /** How long the certificate of a block may wait, as a share of Δ. */
@@ -18,7 +19,7 @@ export interface CertificatesPorts {
   readonly members: Members;
   readonly mesh: Pick<Mesh, "sendToAll">;
   readonly leaderOf: (view: View) => number;
-  readonly state: () => State;
+  readonly driver: Pick<Driver, "state">;
 }
 
 interface Outgoing {
@@ -43,11 +44,11 @@ export class Certificates {
   }
 
   broadcast(certificate: Certificate): void {
-    const { clock, deltaMs, members, leaderOf, state } = this.#ports;
+    const { clock, deltaMs, members, leaderOf, driver } = this.#ports;
     const { vote } = certificate;
     const block = Vote.block(vote);
     // NOTAR-6: a leader may have sent its block to only a quorum.
-    const header = block === undefined ? undefined : headerOf(state(), block);
+    const header = block === undefined ? undefined : headerOf(driver.state, block);
     const outgoing = { certificate, ...(header && { header }) };
     if (vote.kind === "nullify") {
       this.#send(outgoing);

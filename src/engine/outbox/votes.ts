@@ -1,4 +1,4 @@
-import { SELF, type Event } from "../../consensus/input.ts";
+import { SELF } from "../../consensus/input.ts";
 import type { Propose } from "../../consensus/output.ts";
 import type { Hash } from "../../crypto/hash.ts";
 import type { Body } from "../../mesh/message.ts";
@@ -10,6 +10,7 @@ import { keepNewest } from "../../runtime/keepNewest.ts";
 import type { Logger } from "../../runtime/logger.ts";
 import { Serial } from "../../runtime/serial.ts";
 import type { Signer } from "../../signer/signer.ts";
+import type { Driver } from "../driver.ts";
 import type { Members } from "../members.ts";
 import type { PayloadKeeper } from "../payloads.ts";
 import type { VoteLog } from "../voteLog.ts";
@@ -27,10 +28,7 @@ export interface VotesPorts {
   readonly voteLog: Pick<VoteLog, "sync">;
   readonly mesh: Pick<Mesh, "send" | "sendToAll">;
   readonly payloads: PayloadKeeper;
-  readonly isRunning: () => boolean;
-  readonly feed: (event: Event) => void;
-  /** Called when the disk or the signer fails. */
-  readonly fail: (error: unknown) => void;
+  readonly driver: Pick<Driver, "isRunning" | "feed" | "fail">;
 }
 
 /**
@@ -60,7 +58,7 @@ export class Votes {
     const { epoch, view, header } = output;
     this.#afterSigning(Vote.notarize(epoch, view, Header.hash(header)), async (signed) => {
       await this.#ports.payloads.restore(header, view);
-      if (this.#ports.isRunning()) this.#broadcastProposal(output, signed);
+      if (this.#ports.driver.isRunning()) this.#broadcastProposal(output, signed);
     });
   }
 
@@ -71,17 +69,17 @@ export class Votes {
 
   #afterSigning(vote: Vote.Vote, send: (signed: Vote.SignedVote) => void | Promise<void>): void {
     const key = Vote.key(vote);
-    const { signer, voteLog, members, logger, isRunning, feed, fail } = this.#ports;
+    const { signer, voteLog, members, logger, driver } = this.#ports;
     if (this.#signing.has(key) || this.#signing.size >= SIGNING_MAX) return;
     this.#signing.add(key);
     // Start the sync now, outside the signing queue. It only has to cover the records logged up to this vote.
     const durable = voteLog.sync();
     const work = async (): Promise<void> => {
       const known = this.#own.get(key);
-      if (!isRunning()) return;
+      if (!driver.isRunning()) return;
       if (known !== undefined) {
         await durable;
-        if (isRunning()) await send(known);
+        if (driver.isRunning()) await send(known);
         return;
       }
       // Once it has signed `finalize`, the signer refuses `nullify`. The certificate must therefore be on disk first,
@@ -89,7 +87,7 @@ export class Votes {
       if (vote.kind === "finalize") await durable;
       // The signer syncs its own record in parallel.
       const [result] = await Promise.all([signer.sign(vote), durable]);
-      if (!isRunning()) return;
+      if (!driver.isRunning()) return;
       if (!result.ok) {
         const { refusal } = result;
         // The reason is often the same for a whole epoch, and is logged only once.
@@ -100,11 +98,11 @@ export class Votes {
       const signed = { vote, signer: members.seat, signature: result.signature };
       this.#remember(key, signed);
       await send(signed);
-      feed({ type: "vote", from: SELF, vote: signed });
+      driver.feed({ type: "vote", from: SELF, vote: signed });
     };
     durable.catch(() => undefined);
     void this.#turns.run(async () => {
-      await work().catch(fail);
+      await work().catch((error: unknown) => driver.fail(error));
       this.#signing.delete(key);
     });
   }
@@ -124,7 +122,7 @@ export class Votes {
   }
 
   #prepare(block: Hash): void {
-    if (this.#ports.isRunning()) this.#ports.payloads.prepare(block);
+    if (this.#ports.driver.isRunning()) this.#ports.payloads.prepare(block);
   }
 
   #broadcastProposal({ epoch, view, parentView, header }: Propose, signed: Vote.SignedVote): void {

@@ -1,23 +1,9 @@
-import type { Ending } from "../../engine/engine.ts";
-import type { Members } from "../../engine/members.ts";
+import type { Ending } from "../../engine/driver.ts";
 import { isBug } from "../../runtime/assert.ts";
 import { sleep, type Clock } from "../../runtime/clock.ts";
 import type { Logger } from "../../runtime/logger.ts";
 import { backoffMs, type Backoff } from "../../runtime/retry.ts";
-
-/** The stages of a node. Each ends when `signal` aborts. */
-export interface Stages {
-  /** Applies resumes from L1, and fetches the final blocks that this node is missing. */
-  catchUp(signal: AbortSignal): Promise<void>;
-  /** Undefined if this node has no seat or must not vote. */
-  nextSeat(): Promise<Members | undefined>;
-  runEpoch(members: Members, signal: AbortSignal): Promise<Ending>;
-  follow(signal: AbortSignal): Promise<void>;
-  /** Returns the signal for the next stage, which aborts when this node has to do something else. */
-  begin(): AbortSignal;
-  /** Returns whether there is a resume to apply. */
-  isResumeDue(): boolean;
-}
+import type { Stages } from "./stages.ts";
 
 /** The pause after an internal error. */
 const BACKOFF: Backoff = { firstMs: 1_000, maxMs: 60_000 };
@@ -27,7 +13,7 @@ const BACKOFF: Backoff = { firstMs: 1_000, maxMs: 60_000 };
  * error, the node re-enters the epoch from its state on disk.
  */
 export async function runEpochs(
-  stages: Stages,
+  stages: Pick<Stages, "begin" | "isResumeDue" | "catchUp" | "nextSeat" | "runEpoch" | "follow">,
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
   signal: AbortSignal,
 ): Promise<void> {

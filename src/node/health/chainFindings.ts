@@ -1,5 +1,5 @@
 import { span } from "../../runtime/span.ts";
-import type { Stage } from "../core/core.ts";
+import type { Stage } from "../core/activity.ts";
 import type { SourceState } from "../sources/sourceWatch.ts";
 import type { Finding } from "./problems.ts";
 import type { Progress } from "./progress.ts";

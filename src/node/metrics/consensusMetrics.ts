@@ -1,7 +1,7 @@
 import { Counter, Histogram, type Registry } from "@prometheus-io/client";
 
 import type { EnterView, Output } from "../../consensus/output.ts";
-import type { EngineObserver } from "../../engine/engine.ts";
+import type { EngineObserver } from "../../engine/environment.ts";
 import type { Offence } from "../../protocol/Evidence.ts";
 import type * as Vote from "../../protocol/Vote.ts";
 import type { Clock } from "../../runtime/clock.ts";

@@ -5,7 +5,8 @@ import { LONG_POLL_MS, type NodeLink } from "../../gateway/link.ts";
 import * as Header from "../../protocol/Header.ts";
 import type { Height } from "../../protocol/scalars.ts";
 import type { Clock } from "../../runtime/clock.ts";
-import type { Core, FinalBlocks } from "../core/core.ts";
+import type { FinalBlocks } from "../../sync/blockWriter.ts";
+import type { Core } from "../core/core.ts";
 
 /** The maximum number of evidence entries per response. */
 const EVIDENCE_MAX = 100;

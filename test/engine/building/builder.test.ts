@@ -56,12 +56,16 @@ async function setUp(): Promise<SetUp> {
     mempool,
     budget,
     payloads: keeper,
-    state: () => state,
     l1: { ...l1, createdAt: (id) => (world.isL1Known ? l1.createdAt(id) : undefined) },
     leases: new LeaseBook(Genesis.hash(config)),
     knowsAllPayloads: () => world.knowsAllPayloads,
-    indexOn: () => world.index,
-    feed: (event) => events.push(event),
+    indexer: { indexOn: () => world.index },
+    driver: {
+      get state() {
+        return state;
+      },
+      feed: (event) => events.push(event),
+    },
   });
   let submitted = 0;
   return {

@@ -60,8 +60,12 @@ async function setUp(given = committee): Promise<SetUp> {
     bls: fakeBls,
     payloads,
     context,
-    state: () => state,
-    feed,
+    driver: {
+      get state() {
+        return state;
+      },
+      feed,
+    },
     inlineBytesMax: config.inlineTotalBytesMax,
     mesh: {
       penalize: (_, offence, why) => penalties.push(`${offence}: ${why}`),
@@ -70,11 +74,13 @@ async function setUp(given = committee): Promise<SetUp> {
       },
     },
     proposed: () => undefined,
-    signed: (vote, keys) => {
-      signed.push([vote, keys.map((key) => given.members.findIndex((member) => member.key === key))]);
-      return Promise.resolve();
+    keys: {
+      observe: (vote, keys) => {
+        signed.push([vote, keys.map((key) => given.members.findIndex((member) => member.key === key))]);
+        return Promise.resolve();
+      },
     },
-    late: (_, certificate) => late.push(certificate),
+    forks: { compare: (_, certificate) => late.push(certificate) },
   });
   feed({ type: "start" });
   events.length = 0;

@@ -43,7 +43,7 @@ function setUp(): SetUp {
     members: membersFrom(3),
     domain,
     bls: fakeBls,
-    feed: (event: Event) => void answers.push(event),
+    driver: { feed: (event: Event) => void answers.push(event) },
     mesh: {
       self: peerOf(3),
       work: queue.offer.bind(queue),

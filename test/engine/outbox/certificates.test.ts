@@ -25,7 +25,7 @@ function setUp() {
     clock,
     deltaMs: config.deltaMs,
     members: membersFrom(0),
-    state: () => state,
+    driver: { state },
     leaderOf: (view) => Number(view % 4n),
     mesh: {
       sendToAll: (peers, message) => {

@@ -60,9 +60,11 @@ async function setUp(inlineBytesMax = 0): Promise<SetUp> {
         for (const peer of peers) if (peer !== peerOf(SEAT)) sent.push([peer, message]);
       },
     },
-    isRunning: () => world.isRunning,
-    feed: (event) => events.push(event),
-    fail: (error) => faults.push(error),
+    driver: {
+      isRunning: () => world.isRunning,
+      feed: (event) => events.push(event),
+      fail: (error) => faults.push(error),
+    },
   });
   return { ...payloads, votes, signed, sent, events, faults, world };
 }

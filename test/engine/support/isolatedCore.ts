@@ -1,7 +1,8 @@
 import type { L1View } from "../../../src/l1/follower/l1View.ts";
 import { decode, encode, type Message } from "../../../src/mesh/message.ts";
 import type { MessageHandler, Peer, PeerId, PeerStatus } from "../../../src/network/transport.ts";
-import { Core, type CorePorts } from "../../../src/node/core/core.ts";
+import { Core } from "../../../src/node/core/core.ts";
+import type { CorePorts } from "../../../src/node/core/ports.ts";
 import type { Member } from "../../../src/protocol/Committee.ts";
 import { expectPresent } from "../../../src/runtime/assert.ts";
 import { silentLogger } from "../../../src/runtime/logger.ts";
@@ -61,7 +62,7 @@ export async function isolatedCore(seat: number | undefined, options: IsolatedOp
   const errors: string[] = [];
   const clock = manualClock();
   const secret = seat === undefined ? undefined : expectPresent(secrets[seat], "a member");
-  const core = new Core(
+  const core = await Core.open(
     {
       clock,
       random: systemRandom,

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
 import type { Output } from "../../../src/consensus/output.ts";
 import { ZERO_HASH } from "../../../src/crypto/hash.ts";
-import type { EngineObserver } from "../../../src/engine/engine.ts";
+import type { EngineObserver } from "../../../src/engine/environment.ts";
 import {
   createConsensusMetrics,
   CURRENT_MS,

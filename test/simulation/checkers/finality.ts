@@ -21,7 +21,7 @@ export async function checkFinality(world: World, machine: number): Promise<Viol
   if (engine === undefined) return violations;
   const { height: top } = await engine.status();
   for (let height = 1n; height <= top; height++) {
-    const found = await engine.core.chain?.finalization(Height(height), Height(height), false);
+    const found = await engine.core.chain.finalization(Height(height), Height(height), false);
     const block = await engine.blockAt(Height(height));
     const committee = world.l1.committees.find(({ id }) => id === block?.header.committee);
     if (found === undefined || committee === undefined || isSigned(found.certificate, committee, world)) continue;

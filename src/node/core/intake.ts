@@ -1,0 +1,149 @@
+import type { SubmitOutcome } from "../../api/submission.ts";
+import type { ChainStore } from "../../chain/chainStore.ts";
+import type { Environment } from "../../engine/environment.ts";
+import type { Included } from "../../engine/included.ts";
+import type { Pool } from "../../engine/pool.ts";
+import * as Mempool from "../../mempool/mempool.ts";
+import type { Mesh } from "../../mesh/mesh.ts";
+import type { PeerId } from "../../network/transport.ts";
+import { GENESIS_HEIGHT } from "../../protocol/scalars.ts";
+import type { Transaction } from "../../protocol/Transaction.ts";
+import { sleep } from "../../runtime/clock.ts";
+import type { Supervisor } from "../../runtime/supervisor.ts";
+import { timeLimit } from "../../runtime/timeLimit.ts";
+import type { Fetcher } from "../../sync/fetcher.ts";
+import type { Present, Stage } from "./activity.ts";
+import { acceptForwarded, RETRY_AFTER_MS, ROOM_RETRY_MS, submit, type SubmissionPorts } from "./submissions.ts";
+
+/** Transactions are processed in batches of this size so that other work can run in between. */
+const BATCH_SIZE = 16;
+/** How long to look for a member that accepts a relayed transaction. */
+const RELAY_TIMEOUT_MS = 5_000;
+/** How often a node without a seat resends its pending transactions to a member. */
+const RELAY_INTERVAL_MS = 2_000;
+/** The bandwidth for a relayed transaction, which the member that accepted it has charged for already. */
+const PREPAID: SubmissionPorts["bandwidth"] = { find: () => () => undefined };
+
+const NOT_READY = {
+  starting: "the node is starting",
+  stopped: "the node has stopped",
+  "catching-up": "the node is catching up with the chain",
+  "without-committee": "the committee has not appeared on L1 yet",
+  running: undefined,
+} as const satisfies Readonly<Record<Stage, string | undefined>>;
+
+export interface IntakePorts {
+  readonly environment: Environment;
+  readonly supervisor: Supervisor;
+  readonly present: Present;
+  readonly chain: ChainStore;
+  readonly pool: Pool;
+  readonly included: Included;
+  readonly mesh: Mesh;
+  readonly fetcher: Fetcher;
+}
+
+/** The three ways into the mempool: from this node's users, relayed by a node without a seat, and forwarded by a member. */
+export class Intake {
+  readonly #ports: IntakePorts;
+  readonly #gates: SubmissionPorts;
+
+  constructor(ports: IntakePorts) {
+    this.#ports = ports;
+    const { clock, config } = ports.environment;
+    const { mempool, leases, budget, bandwidth } = ports.pool;
+    this.#gates = { clock, limits: config.limits, mempool, leases, budget, bandwidth };
+  }
+
+  /** Takes a transaction from the user at the address `sender`. All users share one quota (GATE-3). */
+  async fromUser(transaction: Transaction, sender?: string): Promise<SubmitOutcome> {
+    const { supervisor, present, mesh } = this.#ports;
+    const { kind } = present.activity;
+    // Catching up can take hours, and a transaction queued here would not be included in the meantime.
+    if (kind !== "following" && kind !== "catching-up") return this.accept(transaction, mesh.self, sender);
+    const outcome = await this.#relay(transaction, supervisor.signal);
+    if (outcome.kind !== "accepted") return outcome;
+    const kept = this.#addToMempool({ ...this.#gates, bandwidth: PREPAID }, transaction, mesh.self);
+    return kept.kind === "accepted" ? kept : outcome;
+  }
+
+  /** Admits a transaction without relaying it. It counts against the quota of `payer`. */
+  accept(transaction: Transaction, payer: PeerId, sender?: string): Promise<SubmitOutcome> {
+    const { present, mesh } = this.#ports;
+    const isFollowing = present.activity.kind === "following";
+    const reason = isFollowing ? "this node is not in the committee" : NOT_READY[present.stage()];
+    if (reason !== undefined) return Promise.resolve({ kind: "not-ready", reason, retryAfterMs: RETRY_AFTER_MS });
+    return new Promise((resolve) => {
+      // Use the "block" class, because "bulk" work can be dropped silently.
+      const isTaken = mesh.work(payer, "block", transaction.envelope.length, () => {
+        const outcome = this.#addToMempool(this.#gates, transaction, payer, sender);
+        if (outcome.kind === "accepted") present.epoch?.wake();
+        resolve(outcome);
+      });
+      if (!isTaken) resolve({ kind: "overloaded", retryAfterMs: ROOM_RETRY_MS });
+    });
+  }
+
+  /** GOSSIP-1: takes transactions that a member has accepted, and has sent here because this node leads soon. */
+  forwarded(from: PeerId, transactions: readonly Transaction[]): void {
+    const { present, mesh } = this.#ports;
+    for (const batch of batchesOf(transactions)) {
+      const bytes = batch.reduce((sum, { envelope }) => sum + envelope.length, 0);
+      mesh.work(from, "bulk", bytes, () => {
+        const isNew = acceptForwarded(this.#gates, batch, from);
+        if (isNew === undefined) mesh.penalize(from, "invalid-message", "transaction");
+        if (isNew === true) present.epoch?.wake();
+      });
+    }
+  }
+
+  /**
+   * GOSSIP-4: while this node has no seat, it keeps resending its users' transactions to members until they are final.
+   * The first member to accept a transaction may be dishonest or may leave the committee.
+   */
+  async relayPending(signal: AbortSignal): Promise<void> {
+    const { environment, chain, pool, included } = this.#ports;
+    const { clock } = environment;
+    for (let known = GENESIS_HEIGHT; !signal.aborted;) {
+      const { height } = chain;
+      if (pool.forwarding.waiting().length > 0) await included.rememberNewest(known);
+      known = height;
+      for (const batch of batchesOf(pool.forwarding.waiting())) {
+        await Promise.all(batch.map((transaction) => this.#relay(transaction, signal)));
+      }
+      Mempool.expire(pool.mempool, clock.monotonicMs());
+      await sleep(clock, RELAY_INTERVAL_MS, signal);
+    }
+  }
+
+  /** Adds a transaction to the mempool and forwards it to leaders until one includes it. */
+  #addToMempool(gates: SubmissionPorts, transaction: Transaction, payer: PeerId, sender?: string): SubmitOutcome {
+    const outcome = submit(gates, transaction, payer, sender);
+    if (outcome.kind !== "accepted") return outcome;
+    const { transaction: hashed, ...accepted } = outcome;
+    this.#ports.pool.forwarding.submitted(hashed);
+    return accepted;
+  }
+
+  /** Sends a transaction to a node that is in the committee. */
+  async #relay(transaction: Transaction, signal: AbortSignal): Promise<SubmitOutcome> {
+    const { environment, fetcher } = this.#ports;
+    const limit = timeLimit(environment.clock, RELAY_TIMEOUT_MS, signal);
+    const outcome = await fetcher.get<SubmitOutcome>({
+      question: { kind: "submit", transaction },
+      judge: (given) => {
+        const isOutcome = given.kind === "submitted" && given.outcome.kind !== "not-ready";
+        return isOutcome ? { value: given.outcome } : "useless";
+      },
+      signal: limit.signal,
+      patienceMs: RETRY_AFTER_MS,
+    });
+    limit.end();
+    const reason = "no committee member is reachable";
+    return outcome ?? { kind: "not-ready", reason, retryAfterMs: RETRY_AFTER_MS };
+  }
+}
+
+function* batchesOf(transactions: readonly Transaction[]): Generator<readonly Transaction[]> {
+  for (let at = 0; at < transactions.length; at += BATCH_SIZE) yield transactions.slice(at, at + BATCH_SIZE);
+}
