@@ -97,6 +97,28 @@ describe("a node", () => {
     expect(votesOf(await pass(await coreWith(own, { l1 }), 5_000))).toEqual([]);
   });
 
+  it("SAFE-7, ETH-14: does not vote if it learns of a freeze while it is reading its vote log", async () => {
+    const [journal, store] = [memoryJournal(), createMemoryStore()];
+    expect(votesOf(await pass(await isolatedCore(3, { ports: { journal, store } }), 5_000))).not.toEqual([]);
+    await stopAll();
+    const listeners: (() => void)[] = [];
+    let replays = 0;
+    const l1: Partial<L1View> = {
+      lightClient: () => (replays < 2 ? "unknown" : "frozen"),
+      onChange: (listener) => (listeners.push(listener), () => undefined),
+    };
+    // The log is read once when the store opens, and again after the node has taken its seat.
+    const replay = journal.replay.bind(journal);
+    journal.replay = () => {
+      replays += 1;
+      for (const listener of listeners) listener();
+      return replay();
+    };
+    const restarted = await isolatedCore(3, { l1, ports: { journal, store } });
+    expect(votesOf(await pass(restarted, 10_000))).toEqual([]);
+    expect(replays).toBe(2);
+  });
+
   it("SYNC-1: checks whether it has fallen behind if no block arrives for a while", async () => {
     const isolated = await isolatedCore(3, { l1: everyCommittee });
     expect(votesOf(await pass(isolated, 5_000))).not.toEqual([]);

@@ -92,7 +92,7 @@ export class Stages {
     const { epoch, committee } = beginningOf(sync.chain);
     const { kind } = present.activity;
     const mayVote = permission.allows(epoch);
-    if (kind === "voting" && !mayVote) supervisor.endStage();
+    if ((kind === "joining" || kind === "voting") && !mayVote) supervisor.endStage();
     if (kind !== "following") return;
     const hasSeat = engine.keys.seatedIn(sync.l1.committee(committee)) !== undefined;
     if ((hasSeat && mayVote) || this.isResumeDue()) supervisor.endStage();
@@ -110,6 +110,8 @@ export class Stages {
 
   async #vote(members: Members, signal: AbortSignal): Promise<Ending> {
     const { engine } = this.#ports;
+    // Permission may have ended since `nextSeat`, when there was no stage that a change could end.
+    this.recheck();
     if (this.#mustRemember) await engine.included.rememberNewest();
     this.#mustRemember = false;
     engine.pool.bandwidth.shareAmong(members.committee.members.length);
