@@ -25,7 +25,9 @@ export class Supervisor {
     return this.#stage.signal;
   }
 
+  /** Ends the previous stage, and with it any background work that it started. */
   beginStage(): AbortSignal {
+    this.endStage();
     this.#stage = new AbortController();
     if (this.signal.aborted) this.endStage();
     return this.stage;

@@ -90,6 +90,22 @@ describe("a node", () => {
     expect(isolated.core.stage()).toBe("running");
   });
 
+  it("GOSSIP-4: does not resend a transaction more often the longer it has been following", async () => {
+    const taking = sourceOf("taking", ({ kind }) => {
+      return kind === "submit" ? { kind: "submitted", outcome: { kind: "accepted" } } : { kind: "nothing" };
+    });
+    // A resume by an unknown committee cannot be applied, so the node begins a new stage every second.
+    const resume = { epoch: Epoch(3n), committee: CommitteeId(9n), block: Header.hash(handover), height: Height(1n) };
+    const isolated = await isolatedCore(undefined, { l1: { resumes: () => [resume] }, ports: { gateways: [taking] } });
+    await isolated.core.submit(Transaction.plain(NamespaceId(7n), Uint8Array.of(1)));
+    const resentInFourSeconds = async (): Promise<number> => {
+      const before = taking.asked.length;
+      await pass(isolated, 4_000);
+      return taking.asked.slice(before).filter(({ kind }) => kind === "submit").length;
+    };
+    expect([await resentInFourSeconds(), await resentInFourSeconds()]).toEqual([4, 4]);
+  });
+
   it.each<readonly [string, Partial<L1View>]>([
     ["the light client is frozen", { lightClient: () => "frozen" }],
     ["L1 was never read", { lightClient: () => "unknown" }],
