@@ -4,6 +4,7 @@ import { text } from "node:stream/consumers";
 import { InvalidArgumentError } from "commander";
 
 import { createNativeBls } from "../src/crypto/blsNative.ts";
+import { setExitCode } from "../src/program/exit.ts";
 import { countOption, whole, wholeNumber } from "../src/program/options.ts";
 import { jsonLogger } from "../src/runtime/logger.ts";
 import type { Violation } from "../test/simulation/checkers/violation.ts";
@@ -151,5 +152,5 @@ const jobs = Math.min(values.jobs, count);
 if (values.sabotage === undefined) {
   const total = await (jobs === 1 ? simulate(first, BigInt(count)) : simulateInParallel(first, BigInt(count), jobs));
   process.stdout.write(`${JSON.stringify(total, null, values.json ? 0 : 2)}\n`);
-  process.exitCode = isFaulty(total) ? 1 : 0;
-} else process.exitCode = (await noticesAll(values.sabotage, first, BigInt(count))) ? 0 : 1;
+  setExitCode(isFaulty(total) ? 1 : 0);
+} else setExitCode((await noticesAll(values.sabotage, first, BigInt(count))) ? 0 : 1);

@@ -21,6 +21,7 @@ const ANCESTRY = "src/consensus/ancestry.ts";
 const HEADER_RULES = "src/consensus/headerRules.ts";
 const TIMER = "src/consensus/rules/onTimer.ts";
 const CERTIFICATES = "src/consensus/certificates.ts";
+const MAY_VOTE = "src/node/core/mayVote.ts";
 const QUORUM = "return (2n * total) / 3n + 1n;";
 
 /**
@@ -149,6 +150,14 @@ export const BROKEN_RULES: Readonly<Record<string, BrokenRule>> = {
     why: "a node forgets its votes on restart",
     isRecordless: true,
     edits: [edit("src/consensus/recover.ts", "      replayVote(draft, record.vote);\n", "")],
+  },
+  "ETH-14.unknown": {
+    why: "a node that has not read L1 assumes that the light client is live",
+    edits: [edit(MAY_VOTE, `=== "unknown" ? storedLightClient :`, `=== "unknown" ? "live" :`)],
+  },
+  "ETH-14.stored": {
+    why: "a node forgets a halt when it restarts",
+    edits: [edit(MAY_VOTE, `return isResumeDue ? "expired" : lightClient;`, `return "live";`)],
   },
   "INDEX-3": {
     why: "a handover's index does not record when data was published",

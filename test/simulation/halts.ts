@@ -18,6 +18,10 @@ export interface HaltPlan {
 const GENESIS = { height: 0n, committee: 1n };
 /** How often operators are asked to sign one resume before they agree on another. */
 const TRIES = 3;
+/** The share of honest machines that restart without L1 after a halt, how soon they do, and how long L1 stays away. */
+const BLIND_SHARE = 0.3;
+const BLIND_WITHIN_MS = 5_000;
+const BLIND_MS = 4_000;
 
 /**
  * Simulates a halt of the light client on L1, and its recovery by a newer committee. The operators agree on a resume
@@ -27,6 +31,7 @@ export class Halts {
   readonly #world: World;
   readonly #plan: HaltPlan;
   readonly #random: Random;
+  readonly #restarts: Random;
   readonly #counts: FaultCounts;
   #agreed: AppliedResume | undefined;
   #tries = 0;
@@ -38,6 +43,7 @@ export class Halts {
     this.#world = world;
     this.#plan = plan;
     this.#random = random;
+    this.#restarts = world.random("restarts without L1");
     this.#counts = counts;
   }
 
@@ -54,7 +60,24 @@ export class Halts {
       if (newest <= committee || newest < l1.trustedFrom) this.#world.rotate();
       this.#isCertified = false;
       this.#gather();
+      for (const index of this.#plan.honest) {
+        if (this.#restarts.fraction() >= BLIND_SHARE) continue;
+        scheduler.after(this.#restarts.fraction() * BLIND_WITHIN_MS, () => this.#restartWithoutL1(index));
+      }
     });
+  }
+
+  /** ETH-14: depending on its lag, the machine may or may not have seen the halt by now. */
+  #restartWithoutL1(index: number): void {
+    const { scheduler, machines, l1Views } = this.#world;
+    const { stabilizationMs } = this.#plan;
+    const [machine, view] = [machines[index], l1Views[index]];
+    if (machine?.isUp !== true || view === undefined || scheduler.nowMs >= stabilizationMs) return;
+    this.#count("restartsWithoutL1");
+    view.setReachable(false);
+    machine.crash();
+    machine.restart();
+    scheduler.at(Math.min(scheduler.nowMs + BLIND_MS, stabilizationMs), () => view.setReachable(true));
   }
 
   /**

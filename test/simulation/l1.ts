@@ -112,6 +112,8 @@ export class NodeL1View implements L1View {
   #isReachable = true;
   /** Planted fault: exposes committees before L1 has finalized them, and keeps the first version seen. */
   isHasty = false;
+  /** Called whenever a running process is shown the light client, whether or not it looks. */
+  onShown: ((client: ClientState) => void) | undefined;
   readonly #seen = new Map<CommitteeId, Committee>();
 
   constructor(l1: SimulatedL1, lagMs: number) {
@@ -141,6 +143,7 @@ export class NodeL1View implements L1View {
       const isSeen = committee.createdNumber <= number + FINALITY_BLOCKS;
       if (isSeen && !this.#seen.has(committee.id)) this.#seen.set(committee.id, committee);
     }
+    if (this.#listeners.size > 0) this.onShown?.(this.#client);
     for (const listener of [...this.#listeners]) listener();
   }
 
@@ -194,6 +197,7 @@ export class NodeL1View implements L1View {
   }
 
   onChange(listener: () => void): () => void {
+    if (this.#listeners.size === 0 && this.#number > 0n) this.onShown?.(this.#client);
     this.#listeners.add(listener);
     return () => {
       this.#listeners.delete(listener);

@@ -6,6 +6,7 @@ import type { ClusterConfig } from "../../src/protocol/ClusterConfig.ts";
 import type { Domain } from "../../src/protocol/Domain.ts";
 import * as Resume from "../../src/protocol/Resume.ts";
 import * as Vote from "../../src/protocol/Vote.ts";
+import { toError } from "../../src/runtime/errors.ts";
 import { silentLogger, type Logger } from "../../src/runtime/logger.ts";
 import type { Random } from "../../src/runtime/random.ts";
 import { openLocalSigner } from "../../src/signer/localSigner.ts";
@@ -46,6 +47,7 @@ export interface MachineOptions {
   readonly onSigned: (vote: Vote.Vote) => void;
   readonly onResumed: (resume: Resume.Resume) => void;
   readonly onStored: (engine: ReadableNode, height: bigint) => void;
+  readonly onCrash: () => void;
   readonly onFatal: (error: Error) => void;
 }
 
@@ -77,7 +79,7 @@ export class Machine {
     const clock = new ProcessClock(scheduler, config.genesisTimeMs, this.#skewMs);
     this.clock = clock;
     this.#run(clock).catch((error: unknown) => {
-      this.options.onFatal(error instanceof Error ? error : new Error(String(error)));
+      this.options.onFatal(toError(error));
     });
   }
 
@@ -163,6 +165,7 @@ export class Machine {
   /** Kills the process immediately. Unsynced writes may be lost or torn. */
   crash(): { lost: number; torn: number } {
     this.clock?.end();
+    this.options.onCrash();
     this.options.l1.forget();
     this.engine = undefined;
     return this.disk.crash(this.options.random);

@@ -1,3 +1,4 @@
+import { toJson } from "../../src/codec/json.ts";
 import type { Bls } from "../../src/crypto/bls.ts";
 import { keccakHash, type Hash } from "../../src/crypto/hash.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
@@ -193,8 +194,6 @@ function countNetwork(world: World, faults: FaultCounts): void {
 }
 
 function digestOf(world: World): Hash {
-  const text = JSON.stringify([world.trace.stored, world.trace.signed, world.network.counts], (_, value: unknown) =>
-    typeof value === "bigint" ? value.toString() : value,
-  );
+  const text = toJson([world.trace.stored, world.trace.signed, world.network.counts]);
   return keccakHash(new TextEncoder().encode(text));
 }

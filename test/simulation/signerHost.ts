@@ -53,7 +53,9 @@ export class SignerHost {
       sign: async (message) => {
         const result = await opened.sign(message);
         // Record the vote under the validator, whichever of its nodes requested it.
-        if (result.ok && message.kind !== "resume") trace.signed.push({ machine: this.#validator, vote: message });
+        if (result.ok && message.kind !== "resume") {
+          trace.signed.push({ machine: this.#validator, atMs: scheduler.nowMs, vote: message });
+        }
         return result;
       },
     };

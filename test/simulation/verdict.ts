@@ -3,6 +3,7 @@ import { GENESIS_HEIGHT, Height } from "../../src/protocol/scalars.ts";
 import { checkAgreement } from "./checkers/agreement.ts";
 import { checkFinality } from "./checkers/finality.ts";
 import { checkGrounds } from "./checkers/grounds.ts";
+import { checkPermission } from "./checkers/permission.ts";
 import { checkPledges } from "./checkers/pledges.ts";
 import { checkResumed } from "./checkers/resumed.ts";
 import { checkFalsePenalties } from "./checkers/falsePenalties.ts";
@@ -27,6 +28,7 @@ export async function judge(
   const peers = new Set(honest.map((index) => world.peer(index)));
   const violations = [
     ...checkAgreement(trace, honestSet, l1.resumes, mayFork ? 1 : 0),
+    ...checkPermission(trace, honestSet),
     ...checkPledges(trace, honestSet),
     ...checkSlashable(trace, honestSet),
     ...checkGrounds(trace, { committees: l1.committees, honest: honestSet }),

@@ -16,6 +16,7 @@ import type { Source } from "../../src/sync/fetcher.ts";
 import { fakeBls } from "../support/fakeBls.ts";
 import type { ReadableNode } from "../support/readable.ts";
 import { seededRandom } from "../support/seededRandom.ts";
+import type { Reading } from "./checkers/permission.ts";
 import { NodeL1View, SimulatedL1 } from "./l1.ts";
 import { Machine } from "./machine.ts";
 import { Network } from "./network.ts";
@@ -66,7 +67,9 @@ export interface StoredFact {
 export interface Trace {
   /** Blocks as each machine stored them. */
   readonly stored: StoredFact[];
-  readonly signed: { readonly machine: number; readonly vote: Vote.Vote }[];
+  readonly signed: { readonly machine: number; readonly atMs: number; readonly vote: Vote.Vote }[];
+  readonly readings: Reading[];
+  readonly crashes: { readonly machine: number; readonly atMs: number }[];
   /** Signed resumes, each with the total number of votes signed before it. */
   readonly resumed: { readonly machine: number; readonly resume: Resume; readonly votes: number }[];
   readonly fatal: { readonly machine: number; readonly error: Error }[];
@@ -117,6 +120,8 @@ export class World {
   readonly trace: Trace = {
     stored: [],
     signed: [],
+    readings: [],
+    crashes: [],
     resumed: [],
     fatal: [],
     proposed: new Map(),
@@ -185,6 +190,11 @@ export class World {
     const plan = validators[identity];
     const secretKey = this.#secrets[identity];
     const l1 = new NodeL1View(this.l1, l1LagMs?.(index) ?? 0);
+    l1.onShown = ({ lightClient, resumes }) => {
+      const resumedEpoch = resumes.at(-1)?.epoch ?? 0n;
+      const isLive = lightClient === "live";
+      this.trace.readings.push({ machine: index, atMs: this.scheduler.nowMs, isLive, resumedEpoch });
+    };
     this.l1Views.push(l1);
     this.heights.push(0n);
     const log = logger?.(index);
@@ -206,13 +216,16 @@ export class World {
       ...(log === undefined ? {} : { logger: log }),
       ...(tamper === undefined || secretKey === undefined ? {} : { tamper: tamper(this.#tools(index, secretKey)) }),
       onSigned: (vote) => {
-        this.trace.signed.push({ machine: index, vote });
+        this.trace.signed.push({ machine: index, atMs: this.scheduler.nowMs, vote });
       },
       onResumed: (resume) => {
         this.trace.resumed.push({ machine: index, resume, votes: this.trace.signed.length });
       },
       onStored: (engine, height) => {
         this.#onStored(index, engine, height);
+      },
+      onCrash: () => {
+        this.trace.crashes.push({ machine: index, atMs: this.scheduler.nowMs });
       },
       onFatal: (error) => {
         this.trace.fatal.push({ machine: index, error });

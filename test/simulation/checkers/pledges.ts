@@ -5,7 +5,10 @@ import type { Violation } from "./violation.ts";
  * A validator that signs a resume must not vote below its epoch afterwards, must not have voted at or above it before,
  * and must not sign a second resume for that epoch (S5).
  */
-export function checkPledges({ signed, resumed }: Trace, honest: ReadonlySet<number>): Violation[] {
+export function checkPledges(
+  { signed, resumed }: Pick<Trace, "signed" | "resumed">,
+  honest: ReadonlySet<number>,
+): Violation[] {
   const violations: Violation[] = [];
   for (const [at, { machine, resume, votes }] of resumed.entries()) {
     if (!honest.has(machine)) continue;

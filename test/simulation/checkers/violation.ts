@@ -10,6 +10,7 @@ export interface Violation {
     | "memory"
     | "fault"
     | "pledge"
+    | "permission"
     | "false-penalty";
   readonly detail: string;
 }
