@@ -22,7 +22,7 @@ import { percentile } from "../../src/localnet/chainWatch.ts";
 import type { LocalNetwork } from "../../src/localnet/network.ts";
 import { untilReady, type LocalValidator } from "../../src/localnet/validators.ts";
 import { peerIdFromKey } from "../../src/network/transport.ts";
-import { requestHealth } from "../../src/node/admin/adminSocket.ts";
+import { requestHealth } from "../../src/node/admin/adminClient.ts";
 import { readKeys } from "../../src/node/setup/identity.ts";
 import { NamespaceId } from "../../src/protocol/scalars.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";

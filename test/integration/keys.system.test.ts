@@ -13,7 +13,7 @@ import { createProcesses, type Processes } from "../../src/localnet/processes.ts
 import { heightOf } from "../../src/localnet/scenario.ts";
 import { ROOT } from "../../src/localnet/tools.ts";
 import type { LocalValidator } from "../../src/localnet/validators.ts";
-import { requestHealth } from "../../src/node/admin/adminSocket.ts";
+import { requestHealth } from "../../src/node/admin/adminClient.ts";
 import { signRegistration, type RegistrationFile } from "../../src/node/setup/registration.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import { systemRandom } from "../../src/runtime/random.ts";

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import * as Views from "../../src/api/views.ts";
 import { Archive } from "../../src/gateway/archive.ts";
 import { lightClientAt } from "../../src/l1/contracts.ts";
-import { requestHealth } from "../../src/node/admin/adminSocket.ts";
+import { requestHealth } from "../../src/node/admin/adminClient.ts";
 import { INDEX_FILE } from "../../src/node/setup/openStorage.ts";
 import { expectPresent } from "../../src/runtime/assert.ts";
 import { gatewayPid } from "../support/gatewayPid.ts";

@@ -11,7 +11,7 @@ import { TABLE } from "../../relayer/config.ts";
 import { createProgram } from "../../src/cli/program.ts";
 import { MARKET_MAKER_FIELDS } from "../../src/marketMaker/config.ts";
 import { NODE_FIELDS } from "../../src/node/setup/nodeConfig.ts";
-import { SIGNER_PROCESS_FIELDS } from "../../src/node/setup/signerProcess.ts";
+import { SIGNER_PROCESS_FIELDS } from "../../src/node/setup/signerConfig.ts";
 import { SIGNER_FIELDS } from "../../src/opstack/bond/config.ts";
 import { SIDECAR_FIELDS } from "../../src/opstack/sidecar/config.ts";
 import * as ClusterConfig from "../../src/protocol/ClusterConfig.ts";

@@ -3,7 +3,7 @@ import { isBuiltin } from "node:module";
 import type { Command } from "commander";
 
 import { NODE_FIELDS } from "../../node/setup/nodeConfig.ts";
-import { SIGNER_PROCESS_FIELDS } from "../../node/setup/signerProcess.ts";
+import { SIGNER_PROCESS_FIELDS } from "../../node/setup/signerConfig.ts";
 import { lazy } from "../../program/lazy.ts";
 import { addSettings, type Flags } from "../../program/options.ts";
 import { ConfigError } from "../../runtime/configError.ts";

@@ -1,4 +1,5 @@
-import { requestHealth, requestWarnings, askForMembers, type HealthAtHeight } from "../../node/admin/adminSocket.ts";
+import { requestHealth, requestWarnings, askForMembers } from "../../node/admin/adminClient.ts";
+import type { HealthAtHeight } from "../../node/admin/adminMessages.ts";
 import { setExitCode } from "../../program/exit.ts";
 import { report, table, type ReportOptions } from "../output/report.ts";
 import { EXIT_NEEDS_OPERATOR, EXIT_NOT_READY } from "./healthCodes.ts";

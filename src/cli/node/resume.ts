@@ -1,5 +1,6 @@
 import type { ResumeRefusal } from "../../api/resume.ts";
-import { AdminError, requestResumeSignature } from "../../node/admin/adminSocket.ts";
+import { requestResumeSignature } from "../../node/admin/adminClient.ts";
+import { AdminError } from "../../node/admin/adminMessages.ts";
 import { lineWidth, printNotice } from "../../program/terminal.ts";
 import { confirm } from "../output/confirm.ts";
 import { paragraphs, report, type ReportOptions } from "../output/report.ts";

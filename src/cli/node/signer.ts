@@ -1,4 +1,5 @@
-import { allowResume, readSignerConfig, runSigner } from "../../node/setup/signerProcess.ts";
+import { readSignerConfig } from "../../node/setup/signerConfig.ts";
+import { allowResume, runSigner } from "../../node/setup/signerProcess.ts";
 import { sourcesOf, type Flags } from "../../program/options.ts";
 import { runUntilStopped } from "../../program/service.ts";
 import { report, type ReportOptions } from "../output/report.ts";

@@ -4,8 +4,7 @@ import { join } from "node:path";
 import * as z from "zod";
 
 import * as Scalar from "../../api/scalars.ts";
-import { ConfigError, readConfig, type Sources, type Table, type Values } from "../../config/configTable.ts";
-import { text } from "../../config/fieldParsers.ts";
+import { ConfigError } from "../../config/configTable.ts";
 import { listen } from "../../http/listen.ts";
 import { readAddressBook } from "../../l1/deployment/addressBook.ts";
 import { checkDeployment, readClusterFile } from "../../l1/deployment/clusterFile.ts";
@@ -16,35 +15,13 @@ import { messageOf, toError } from "../../runtime/errors.ts";
 import type { Logger } from "../../runtime/logger.ts";
 import { mayPass } from "../../runtime/mayPass.ts";
 import { systemRandom } from "../../runtime/random.ts";
+import { aborted } from "../../runtime/timeLimit.ts";
 import { listenForNodes, type SignerListener } from "../../signer/signerAddress.ts";
 import { SignerService } from "../../signer/signerService.ts";
 import { writeFileDurably } from "../../storage/durableFile.ts";
 import { openOwnKeys, readSignerAddress } from "./identity.ts";
-import { NODE_FIELDS } from "./nodeConfig.ts";
 import { openBls } from "./openBls.ts";
-
-const { clusterFile, addressBook, keyDir, keyPasswordFile, signerSecretFile, logLevel } = NODE_FIELDS;
-
-/** The settings of a remote signer. */
-export const SIGNER_PROCESS_FIELDS = {
-  listen: {
-    env: "CREMA_SIGNER_LISTEN",
-    description: "Unix socket path or host:port to listen on for the validator's nodes",
-    parse: text(),
-  },
-  signerSecretFile,
-  keyDir,
-  keyPasswordFile,
-  clusterFile,
-  addressBook,
-  logLevel,
-} as const satisfies Table;
-
-export type SignerConfig = Values<typeof SIGNER_PROCESS_FIELDS>;
-
-export function readSignerConfig(from: Sources): SignerConfig {
-  return readConfig(SIGNER_PROCESS_FIELDS, [], from);
-}
+import type { SignerConfig } from "./signerConfig.ts";
 
 /** Signs for a validator's nodes until `signal` aborts. Rejects if the signing record cannot be written. */
 export async function runSigner(config: SignerConfig, logger: Logger, signal: AbortSignal): Promise<void> {
@@ -56,21 +33,13 @@ export async function runSigner(config: SignerConfig, logger: Logger, signal: Ab
   const address = await readSignerAddress("listen", config.listen, config.signerSecretFile);
   const ports = { clock: systemClock, random: systemRandom, logger };
   const keys = await openOwnKeys(config, { ...ports, domain, bls: await openBls() });
-  let fail: (error: Error) => void = () => undefined;
-  const ended = new Promise<void>((resolve, reject) => {
-    signal.addEventListener("abort", () => {
-      resolve();
-    });
-    fail = reject;
-  });
+  const failed = Promise.withResolvers<never>();
   const service = new SignerService({
     ...ports,
     keys,
     genesis,
     isAllowed: (resume) => Promise.resolve(isAllowed(config.keyDir ?? "", resume, logger)),
-    onFatal: (error) => {
-      fail(toError(error));
-    },
+    onFatal: (error) => failed.reject(toError(error)),
   });
   let listener: SignerListener | undefined;
   try {
@@ -92,7 +61,7 @@ export async function runSigner(config: SignerConfig, logger: Logger, signal: Ab
     };
     keys.onChange(announce);
     announce();
-    if (!signal.aborted) await ended;
+    await Promise.race([failed.promise, aborted(signal)]);
   } finally {
     service.close();
     await listener?.close();

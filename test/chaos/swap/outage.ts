@@ -4,7 +4,7 @@ import { createNativeBls } from "../../../src/crypto/blsNative.ts";
 import { lightClientAt } from "../../../src/l1/contracts.ts";
 import { openChain, type LocalNetwork } from "../../../src/localnet/network.ts";
 import type { LocalChain } from "../../../src/localnet/swaps/chain.ts";
-import { requestResumeSignature } from "../../../src/node/admin/adminSocket.ts";
+import { requestResumeSignature } from "../../../src/node/admin/adminClient.ts";
 import { readPasswordFile } from "../../../src/program/keystore.ts";
 import { View } from "../../../src/protocol/scalars.ts";
 import { expectPresent } from "../../../src/runtime/assert.ts";

@@ -1,0 +1,45 @@
+import { join } from "node:path";
+
+import * as z from "zod";
+
+import { DUTIES } from "../../api/health.ts";
+import * as Scalar from "../../api/scalars.ts";
+
+export const RESUME_PATH = "/resume";
+export const HEALTH_PATH = "/health";
+/** A route of its own, because older commands reject unknown fields in the health. */
+export const WARNINGS_PATH = "/warnings";
+export const MEMBERS_PATH = "/members";
+
+export const resumeRequestBody = z.strictObject({
+  epoch: Scalar.epoch,
+  block: Scalar.hash,
+  committee: Scalar.committeeId,
+});
+export const resumeAnswerBody = z.object({ refusal: z.record(z.string(), z.json()).nullable() });
+export const healthBody = z.object({
+  height: Scalar.height,
+  duty: z.enum(DUTIES),
+  validator: Scalar.validatorId.exactOptional(),
+  isVoting: z.boolean(),
+  problems: z
+    .array(z.object({ code: z.string(), message: z.string(), remedy: z.string(), isLasting: z.boolean() }))
+    .readonly(),
+});
+
+export const membersBody = z.array(z.object({ address: z.string().nullable(), connected: z.boolean() }));
+
+/** The addresses of the other members, from L1. */
+export type Members = z.output<typeof membersBody>;
+
+/** The health of a node, and the height of its newest final block. */
+export type HealthAtHeight = z.output<typeof healthBody>;
+
+/** The node is unreachable or rejected the request. */
+export class AdminError extends Error {
+  override readonly name = "AdminError";
+}
+
+export function adminSocketPath(dataDir: string): string {
+  return join(dataDir, "admin.sock");
+}
