@@ -1,6 +1,7 @@
 import * as z from "zod";
 
 import { fromHex, isHex, toHex, type Hex } from "../codec/hex.ts";
+import { hexPattern, hexText } from "../codec/schemas.ts";
 import { isHash, toHash, type Hash } from "../crypto/hash.ts";
 import * as Scalars from "../protocol/scalars.ts";
 import type { LeaseUse } from "../protocol/Transaction.ts";
@@ -12,6 +13,8 @@ import type { LeaseUse } from "../protocol/Transaction.ts";
  */
 
 const DECIMAL = /^(?:0|[1-9]\d{0,19})$/;
+/** Two numbers, then the pattern of a signature without its `^`. */
+const LEASE_USE = new RegExp(String.raw`^\d{1,19}\.\d{1,19}\.${hexPattern({ bytes: 64 }).source.slice(1)}`);
 
 /** A codec between a decimal uint64 and a branded integer. */
 function uint64As<T extends bigint>(brand: (value: bigint) => T, name: string) {
@@ -43,17 +46,18 @@ export const namespaceId = uint64As(Scalars.NamespaceId, "namespace id");
 
 /** 32 bytes. Accepts upper and lower case. */
 export const hash = z.codec(
-  z
-    .string()
-    .regex(/^0x[0-9a-fA-F]{64}$/, "expected 32 bytes of 0x-prefixed hexadecimal")
-    .meta({ description: "32 bytes, hexadecimal" }),
+  hexText({ bytes: 32, message: "expected 32 bytes of 0x-prefixed hexadecimal" }).meta({
+    description: "32 bytes, hexadecimal",
+  }),
   z.custom<Hash>((value) => typeof value === "string" && isHash(value), "expected a hash"),
   { decode: (text) => toHash(text.toLowerCase()), encode: (value) => value },
 );
 
+export const addressText = hexText({ bytes: 20, isLowerCase: true, message: "expected a lower-case address" });
+
 /** An address on L1, lower case. */
 export const address = z.codec(
-  z.string().regex(/^0x[0-9a-f]{40}$/, "expected a lower-case address"),
+  addressText,
   z.custom<Hex>((value) => typeof value === "string" && isHex(value), "expected an address"),
   { decode: (text) => toHex(fromHex(text)), encode: (value) => value },
 );
@@ -64,7 +68,7 @@ export function bytes(maximum: number) {
     z
       .string()
       .max(2 + 2 * maximum, `expected at most ${String(maximum)} bytes`)
-      .regex(/^0x(?:[0-9a-fA-F]{2})*$/, "expected 0x-prefixed hexadecimal bytes"),
+      .regex(hexPattern(), "expected 0x-prefixed hexadecimal bytes"),
     z.custom<Uint8Array>((value) => value instanceof Uint8Array, "expected bytes"),
     { decode: fromHex, encode: toHex },
   );
@@ -74,7 +78,7 @@ export function bytes(maximum: number) {
 export const leaseUse = z.codec(
   z
     .string()
-    .regex(/^\d{1,19}\.\d{1,19}\.0x[0-9a-fA-F]{128}$/, "expected lease.expiry.signature")
+    .regex(LEASE_USE, "expected lease.expiry.signature")
     .meta({ description: "id of a lease, expiry in milliseconds since 1970, and the submitter's Ed25519 signature" }),
   z.custom<LeaseUse>((value) => typeof value === "object" && value !== null, "expected a lease authorization"),
   {
@@ -93,7 +97,7 @@ export function formatLeaseUse({ lease, expiryMs, signature }: LeaseUse): string
 /** Byte strings of exactly `length` bytes. */
 export function fixedBytes(length: number) {
   return z.codec(
-    z.string().regex(new RegExp(`^0x[0-9a-fA-F]{${String(2 * length)}}$`), `expected ${String(length)} bytes`),
+    hexText({ bytes: length, message: `expected ${length} bytes` }),
     z.custom<Uint8Array>((value) => value instanceof Uint8Array && value.length === length, "expected bytes"),
     { decode: fromHex, encode: toHex },
   );

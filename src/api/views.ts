@@ -185,7 +185,7 @@ export const limits = z.object({
 export const status = z.object({
   genesisHash: Scalar.hash,
   l1ChainId: Scalar.uint64,
-  stakeTable: z.string().regex(/^0x[0-9a-f]{40}$/, "expected a lower-case address"),
+  stakeTable: Scalar.addressText,
   validator: Scalar.validatorId.exactOptional(),
   height: Scalar.height,
   hash: Scalar.hash,

@@ -1,10 +1,11 @@
-import { sleep, systemClock, type Clock } from "../runtime/clock.ts";
+import { systemClock, type Clock } from "../runtime/clock.ts";
 import { ConfigError } from "../runtime/configError.ts";
 import { codeOf, messageOf } from "../runtime/errors.ts";
+import { retry, type Backoff } from "../runtime/retry.ts";
 
 /** A predecessor that is still exiting may hold the port for a moment. */
 export const LISTEN_RETRIES_MAX = 6;
-const RETRY_MS = 500;
+const PAUSE: Backoff = { firstMs: 500, maxMs: 500 };
 
 /** A Fastify instance, or a wrapper around any other server. It fails with the system's error code. */
 export interface Listener<T> {
@@ -45,13 +46,13 @@ export async function listen<T = string>(
   address: ListenAddress,
   clock: Pick<Clock, "setTimer"> = systemClock,
 ): Promise<T> {
-  for (let retries = 0; ; retries++) {
-    try {
-      return await app.listen({ host: address.host, port: address.port });
-    } catch (error) {
-      if (codeOf(error) !== "EADDRINUSE" || retries === LISTEN_RETRIES_MAX) throw explain(error, address);
-    }
-    await sleep(clock, RETRY_MS);
+  const isTransient = (error: unknown): boolean => codeOf(error) === "EADDRINUSE";
+  try {
+    return await retry({ clock, backoff: PAUSE, attemptsMax: LISTEN_RETRIES_MAX + 1, isTransient }, () =>
+      app.listen({ host: address.host, port: address.port }),
+    );
+  } catch (error) {
+    throw explain(error, address);
   }
 }
 

@@ -8,11 +8,13 @@ export interface HttpRequest {
   /** May contain credentials. */
   readonly url: string;
   /** A request with a body is a POST, and any other is a GET. */
-  readonly body?: string | Uint8Array<ArrayBuffer> | undefined;
+  readonly body?: string | Uint8Array | undefined;
   readonly headers?: Readonly<Record<string, string>> | undefined;
-  /** Covers the whole exchange, up to the last byte of the response. */
-  readonly timeoutMs: number;
+  /** Covers the whole exchange, up to the last byte of the response. Undefined if `signal` is the time limit. */
+  readonly timeoutMs: number | undefined;
   readonly responseBytesMax: number;
+  /** With "manual", a redirect is returned instead of followed. */
+  readonly redirect?: "manual" | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly clock?: Pick<Clock, "setTimer"> | undefined;
   readonly fetch?: typeof globalThis.fetch | undefined;
@@ -65,18 +67,21 @@ export class NoResponseError extends Error {
   readonly kind: NoResponseKind;
   /** The system's code for a failed connection, such as `ECONNREFUSED`. */
   readonly systemCode: string | undefined;
+  /** The status of an oversized response. */
+  readonly status: number | undefined;
 
-  constructor(kind: NoResponseKind, reason: string, systemCode?: string) {
+  constructor(kind: NoResponseKind, reason: string, known: { systemCode?: string | undefined; status?: number } = {}) {
     super(reason);
     this.kind = kind;
-    this.systemCode = systemCode;
+    this.systemCode = known.systemCode;
+    this.status = known.status;
   }
 }
 
 /** Sends one request and reads its response. Rejects with `NoResponseError`, or with the signal's reason. */
 export async function sendRequest(request: HttpRequest): Promise<HttpResponse> {
   const { url, timeoutMs, signal, clock = systemClock } = request;
-  const timedOut = (): Error => new NoResponseError("timeout", `timed out after ${timeoutMs} ms`);
+  const timedOut = (): Error => new NoResponseError("timeout", `timed out after ${String(timeoutMs)} ms`);
   try {
     return await withTimeout({ clock, ms: timeoutMs, signal, error: timedOut }, (limit) => exchange(request, limit));
   } catch (error) {
@@ -84,16 +89,19 @@ export async function sendRequest(request: HttpRequest): Promise<HttpResponse> {
     if (error instanceof NoResponseError) throw error;
     // The original is not kept as the cause, because it may quote the URL.
     const systemCode = error instanceof Error ? codeOf(error.cause) : undefined;
-    throw new NoResponseError("connection", withoutSecrets(reasonOf(error), url), systemCode);
+    throw new NoResponseError("connection", withoutSecrets(reasonOf(error), url), { systemCode });
   }
 }
 
 async function exchange(request: HttpRequest, signal: AbortSignal): Promise<HttpResponse> {
-  const { body, responseBytesMax, fetch = globalThis.fetch } = request;
+  const { body, responseBytesMax, redirect = "follow", fetch = globalThis.fetch } = request;
   const target = requestTo(request.url);
   const headers = { ...target.headers, ...request.headers };
-  const response = await fetch(target.url, { headers, signal, ...(body !== undefined && { method: "POST", body }) });
+  // A browser does not send a view of shared memory, so its types demand a copy.
+  const post = body === undefined ? {} : { method: "POST", body: typeof body === "string" ? body : body.slice() };
+  const response = await fetch(target.url, { headers, redirect, signal, ...post });
   const bytes = await readBoundedBytes(response, responseBytesMax);
   if (bytes !== undefined) return new HttpResponse(response, bytes);
-  throw new NoResponseError("oversized", `HTTP ${response.status}, more than ${responseBytesMax} bytes`);
+  const { status } = response;
+  throw new NoResponseError("oversized", `HTTP ${status}, more than ${responseBytesMax} bytes`, { status });
 }

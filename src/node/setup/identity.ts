@@ -1,3 +1,4 @@
+import { hexPattern } from "../../codec/schemas.ts";
 import { ConfigError } from "../../config/configTable.ts";
 import type { Bls } from "../../crypto/bls.ts";
 import type { Hash } from "../../crypto/hash.ts";
@@ -130,6 +131,8 @@ export async function readSignerAddress(
 ): Promise<SignerAddress> {
   if (secretFile === null) return configured(setting, signerAddress(text, undefined));
   const secret = await configured("signerSecretFile", readPasswordFile(secretFile));
-  if (!/^[0-9a-f]{64}$/.test(secret)) throw new ConfigError(["signerSecretFile: expected 64 hexadecimal digits"]);
+  if (!hexPattern({ bytes: 32, isLowerCase: true }).test(`0x${secret}`)) {
+    throw new ConfigError(["signerSecretFile: expected 64 hexadecimal digits"]);
+  }
   return configured(setting, signerAddress(text, Buffer.from(secret, "hex")));
 }

@@ -1,6 +1,7 @@
 import { z } from "zod";
 
 import { fromHex, isHex, toHex, type Hex } from "../../codec/hex.ts";
+import { hexPattern } from "../../codec/schemas.ts";
 import { keyHash, PUBLIC_KEY_BYTES, type Bls } from "../../crypto/bls.ts";
 import { NetworkFieldError, signNetworkField, verifyNetworkField } from "../../network/networkField.ts";
 import * as Registration from "../../protocol/Registration.ts";
@@ -11,7 +12,7 @@ import type { ValidatorKeys } from "../../signer/validatorKeys.ts";
 const FORMAT = "crema-registration-1";
 
 const hex = (bytes: number): z.ZodType<Hex> =>
-  z.custom<Hex>((value) => typeof value === "string" && new RegExp(`^0x[0-9a-f]{${String(bytes * 2)}}$`).test(value), {
+  z.custom<Hex>((value) => typeof value === "string" && hexPattern({ bytes, isLowerCase: true }).test(value), {
     message: `expected ${String(bytes)} bytes of lower-case hexadecimal`,
   });
 const word = hex(32);

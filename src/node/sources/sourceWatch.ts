@@ -72,7 +72,7 @@ export class SourceWatch {
     const { clock } = this.#options;
     const limit = timeLimit(clock, PROBE_TIMEOUT_MS, this.#closed.signal);
     const probing = this.#watched.map(async (one) => {
-      const probe = await probeGateway(one.url, AbortSignal.any([limit.signal]));
+      const probe = await probeGateway(one.url, limit.signal);
       one.probed = { probe, atMs: clock.monotonicMs() };
       if (!this.#closed.signal.aborted) this.#log(one);
     });

@@ -3,13 +3,13 @@ import type { CancelTimer, Clock } from "../../runtime/clock.ts";
 import { ConfigError } from "../../runtime/configError.ts";
 import { every } from "../../runtime/every.ts";
 import type { Logger } from "../../runtime/logger.ts";
+import { backoffMs, type Backoff } from "../../runtime/retry.ts";
 import { span } from "../../runtime/span.ts";
 import type { Finding } from "../health/problems.ts";
 import type { Ending, GatewayChild } from "./gatewayChild.ts";
 
 /** The delay before restarting a gateway that has exited. It doubles once the gateway keeps failing. */
-const RESTART_MS = 1_000;
-const RESTART_MS_MAX = 30_000;
+const RESTART: Backoff = { firstMs: 1_000, maxMs: 30_000 };
 /** After this many failures in a row, the gateway is not expected to recover by itself. */
 export const FAILURES_MAX = 5;
 const FORGIVEN_MAX = 2;
@@ -116,7 +116,7 @@ export class GatewayProcess {
     this.#run = undefined;
     this.#failures += 1;
     this.#lastFailure = reason ?? ending.reason;
-    const pauseMs = Math.min(RESTART_MS * 2 ** Math.max(0, this.#failures - FAILURES_MAX), RESTART_MS_MAX);
+    const pauseMs = backoffMs(RESTART, this.#failures - FAILURES_MAX + 1);
     logger.error("the gateway exited and will be restarted", {
       reason: this.#lastFailure,
       pauseMs,

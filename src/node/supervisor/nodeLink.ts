@@ -5,6 +5,7 @@ import { LONG_POLL_MS, type NodeLink } from "../../gateway/link.ts";
 import * as Header from "../../protocol/Header.ts";
 import type { Height } from "../../protocol/scalars.ts";
 import type { Clock } from "../../runtime/clock.ts";
+import { Notifier } from "../../runtime/notifier.ts";
 import type { FinalBlocks } from "../../sync/blockWriter.ts";
 import type { Core } from "../core/core.ts";
 
@@ -21,27 +22,14 @@ export function createNodeLink(
   health: (status: NodeStatus) => Health,
 ): NodeLink & { close(): void } {
   let recent: readonly FinalBlocks[] = [];
-  const waiting = new Set<() => void>();
+  const nextBlock = new Notifier();
   const close = core.onFinal((final) => {
     // After a resume, the earlier entries may belong to the abandoned branch.
     const last = recent.at(-1)?.blocks.at(-1)?.header;
     const isContinued = last !== undefined && final.blocks[0]?.header.parent === Header.hash(last);
     recent = isContinued ? [...recent, final].slice(-RECENT_MAX) : [final];
-    for (const wake of waiting) wake();
+    nextBlock.notify();
   });
-
-  /** Resolves after the next final block, or after `LONG_POLL_MS`. */
-  function nextBlock(): Promise<void> {
-    return new Promise((resolve) => {
-      const wake = (): void => {
-        cancel();
-        waiting.delete(wake);
-        resolve();
-      };
-      const cancel = clock.setTimer(LONG_POLL_MS, wake);
-      waiting.add(wake);
-    });
-  }
 
   /** The newest blocks are in memory, and may not be stored yet. */
   async function blocksFrom(from: Height): Promise<FinalBlocks> {
@@ -52,7 +40,7 @@ export function createNodeLink(
     poll: async (from, evidence) => {
       let found = await blocksFrom(from);
       if (found.blocks.length === 0) {
-        await nextBlock();
+        await nextBlock.wait({ timeout: { clock, ms: LONG_POLL_MS } });
         found = await blocksFrom(from);
       }
       const [entries, resume] = await Promise.all([core.evidence(evidence, EVIDENCE_MAX), core.resume()]);
