@@ -214,6 +214,30 @@ describe("op-signer", () => {
   });
 });
 
+describe("the health routes on a port for users", () => {
+  const get = (port: string, route: string): Promise<Response> => fetch(`http://127.0.0.1:${port}${route}`);
+
+  it("of op-order name Crema's nodes if they are down, without their addresses", async () => {
+    const port = await somePort();
+    await ordering({ port });
+    await refusal(port, /^Not ready, because reading from Crema's nodes is failing\.$/);
+    expect((await get(port, "/healthz")).status).toBe(200);
+    expect(await (await get(port, "/metrics")).text()).toContain("\ncrema_op_order_ready 0\n");
+  });
+
+  it("of op-tags follow the sidecar even if no user calls", async () => {
+    const port = await somePort();
+    let isUp = false;
+    const sidecarUrl = await service(() => (isUp ? { head: { number: "7", hash: KEY } } : undefined));
+    await tags({ port, sidecarUrl, gethUrl: await service(() => ({ hash: KEY })) });
+    await refusal(port, /^Not ready, because the sidecar \(sidecarUrl\) is failing\.$/);
+    isUp = true;
+    await expect.poll(async () => (await get(port, "/readyz")).status).toBe(200);
+    expect(await (await get(port, "/status")).json()).toEqual({ status: "Serving.", problems: [] });
+    expect(await (await get(port, "/metrics")).text()).toContain("\ncrema_op_tags_ready 1\n");
+  });
+});
+
 describe("op-tags", () => {
   async function ask(port: string, method: string): Promise<unknown> {
     return vi

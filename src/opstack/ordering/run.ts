@@ -3,6 +3,7 @@ import type { FastifyInstance } from "fastify";
 import { quantity64 } from "../../codec/schemas.ts";
 import { createNativeBls } from "../../crypto/blsNative.ts";
 import { engineHeaders } from "../../http/engineToken.ts";
+import { addHealthRoutes } from "../../http/healthRoutes.ts";
 import { listen } from "../../http/listen.ts";
 import { callFor, createRpc } from "../../http/rpcClient.ts";
 import { Problems } from "../../program/problems.ts";
@@ -16,11 +17,14 @@ import { withoutRepeats } from "../../runtime/withoutRepeats.ts";
 import { clientFromNetworkFile } from "../../sdk/networkFile.ts";
 import { READING_CREMA } from "../../sdk/service/cremaProblems.ts";
 import { readLeases } from "../../sdk/service/leaseFile.ts";
+import { publicHealth } from "../proxy/health.ts";
 import { createProxyServer, PUBLIC_LIMITS } from "../proxy/server.ts";
 import type { OrderingConfig } from "./config.ts";
 import { createEngineProxy } from "./engineProxy.ts";
 import { NamespaceReader } from "./namespaceReader.ts";
 import { PENDING_POLL_MS, UserGateway } from "./userGateway.ts";
+
+const GETH = "the execution client (gethUrl)";
 
 /** Accepts user transactions until the signal aborts. On a sequencer, it also builds blocks from them. */
 export async function runOrdering(config: OrderingConfig, log: Logger, signal: AbortSignal): Promise<void> {
@@ -31,7 +35,7 @@ export async function runOrdering(config: OrderingConfig, log: Logger, signal: A
   const leasesFor = readLeases(config, logger);
   const jwtSecret = engineJwtFile === null ? undefined : readEngineSecret(engineJwtFile);
   const geth = createRpc({ url: config.gethUrl });
-  const chainId = await untilAnswered({ problems, clock, signal }, "the execution client (gethUrl)", () =>
+  const chainId = await untilAnswered({ problems, clock, signal }, GETH, () =>
     callFor(geth, quantity64, "eth_chainId", [], { signal }),
   );
   if (chainId === undefined) return;
@@ -64,9 +68,14 @@ export async function runOrdering(config: OrderingConfig, log: Logger, signal: A
     }
     const gateway = new UserGateway({ geth, client, chainId, clock, logger, answerWhen: config.answerWhen });
     const server = createProxyServer({ node: geth, handler: gateway.handle, logger }, PUBLIC_LIMITS);
+    const failing = (): readonly string[] => [GETH, READING_CREMA].filter((part) => problems.has(part));
+    addHealthRoutes(server, publicHealth("order", failing));
     servers.push(server);
     const address = await listen(server, { what: "the server for users", host, port, settings: "host, port" });
     logger.info("serving users", { address, chainId });
+    // A load balancer sends no users to a program that is not ready, so their calls cannot tell when a service is back.
+    void problems.watch(GETH, () => geth.call("eth_chainId", [], { signal }), signal);
+    void problems.watch(READING_CREMA, () => client.status({ signal }), signal);
     while (!isAborted(signal)) {
       await sleep(clock, PENDING_POLL_MS, signal);
       await gateway.repeatWaiting(signal).catch((error: unknown) => {

@@ -51,14 +51,27 @@ export class ConfirmedBlock {
 
   /** Throws `CallError` if it is not known. */
   async get(): Promise<BlockId> {
+    const block = await this.#current();
+    if (block === undefined) throw new CallError(SERVER_ERROR, "the confirmed block is currently unknown");
+    return block;
+  }
+
+  /** Names the services that are failing. It asks them first, because there may have been no user for a while. */
+  async failing(): Promise<readonly string[]> {
+    const block = await this.#current();
+    const parts = [SIDECAR, GETH].filter((part) => this.#ports.problems.has(part));
+    // Otherwise, op-geth lacks the block, and its grace period has not ended yet.
+    return parts.length > 0 || block !== undefined ? parts : [GETH];
+  }
+
+  async #current(): Promise<BlockId | undefined> {
     const nowMs = this.#ports.clock.monotonicMs();
     if (this.#pending === undefined && nowMs - this.#askedMs > AGE_MAX_MS) {
       this.#askedMs = nowMs;
       this.#pending = this.#ask().finally(() => (this.#pending = undefined));
     }
     await this.#pending;
-    if (this.#known !== undefined && nowMs - this.#known.atMs < STALE_MS) return this.#known.block;
-    throw new CallError(SERVER_ERROR, "the confirmed block is currently unknown");
+    return this.#known !== undefined && nowMs - this.#known.atMs < STALE_MS ? this.#known.block : undefined;
   }
 
   /** Never rejects. After a failure, the previous block is used. */

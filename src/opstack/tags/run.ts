@@ -1,3 +1,4 @@
+import { addHealthRoutes } from "../../http/healthRoutes.ts";
 import { listen } from "../../http/listen.ts";
 import { createRpc } from "../../http/rpcClient.ts";
 import { Problems } from "../../program/problems.ts";
@@ -5,6 +6,7 @@ import { systemClock } from "../../runtime/clock.ts";
 import type { Logger } from "../../runtime/logger.ts";
 import { aborted } from "../../runtime/timeLimit.ts";
 import { withoutRepeats } from "../../runtime/withoutRepeats.ts";
+import { publicHealth } from "../proxy/health.ts";
 import { createProxyServer, PUBLIC_LIMITS } from "../proxy/server.ts";
 import type { TagsConfig } from "./config.ts";
 import { ConfirmedBlock } from "./confirmedBlock.ts";
@@ -19,6 +21,10 @@ export async function runTags(config: TagsConfig, log: Logger, signal: AbortSign
   const confirmed = new ConfirmedBlock({ geth: node, sidecarUrl, fetch, clock, problems: new Problems(log, clock) });
   const handler = createTagsHandler(confirmed, new Set(config.tags));
   const server = createProxyServer({ node, handler, logger }, PUBLIC_LIMITS);
+  addHealthRoutes(
+    server,
+    publicHealth("tags", () => confirmed.failing()),
+  );
   try {
     const address = await listen(server, { what: "the server for users", host, port, settings: "host, port" });
     logger.info("serving", { address, tags: config.tags.join(",") });
