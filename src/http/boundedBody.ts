@@ -14,9 +14,3 @@ export async function readBoundedBytes(response: Response, bytesMax: number): Pr
   }
   return new Uint8Array(await new Blob(chunks).arrayBuffer());
 }
-
-/** Like `readBoundedBytes`, but decodes the body as text. */
-export async function readBoundedText(response: Response, bytesMax: number): Promise<string | undefined> {
-  const bytes = await readBoundedBytes(response, bytesMax);
-  return bytes && new TextDecoder().decode(bytes);
-}

@@ -2,7 +2,7 @@ import type { IncomingMessage, Server } from "node:http";
 import { BlockList, isIPv6 } from "node:net";
 import type { Duplex } from "node:stream";
 
-import { systemClock, type Clock } from "../runtime/clock.ts";
+import type { Clock } from "../runtime/clock.ts";
 import { setNewest } from "../runtime/keepNewest.ts";
 import { addressGroup } from "./addressGroup.ts";
 import { limitParsing } from "./httpParsing.ts";
@@ -47,11 +47,7 @@ interface Connection {
  * complete request is closed, or else one of the address that has the most. Proxies are exempt from the per-address
  * limit, because they serve many clients.
  */
-export function limitConnections(
-  server: Server,
-  limits: ConnectionLimits,
-  clock: Pick<Clock, "monotonicMs"> = systemClock,
-): void {
+export function limitConnections(server: Server, limits: ConnectionLimits, clock: Pick<Clock, "monotonicMs">): void {
   const { isPreferred = () => false, isBusy = () => false } = limits;
   const proxies = listOf(limits.proxies);
   /** The open connections, longest idle first. */

@@ -17,6 +17,6 @@ export function sendProblemDetails(reply: FastifyReply, problem: ProblemDetails,
 }
 
 /** `Retry-After` in whole seconds, at least one (RFC 9110 section 10.2.3). */
-export function retryAfterSeconds(retryAfterMs: number): number {
+function retryAfterSeconds(retryAfterMs: number): number {
   return Math.max(1, Math.ceil(retryAfterMs / 1000));
 }

@@ -1,12 +1,8 @@
 import * as z from "zod";
 
-import { systemClock } from "../runtime/clock.ts";
-import { engineHeaders } from "./engineToken.ts";
 import { displayUrl, withoutSecrets } from "./httpAddress.ts";
 import { NoResponseError, type HttpResponse } from "./request.ts";
 import { RpcEndpoint, type CallOptions, type RpcAnswer, type RpcOptions } from "./rpcEndpoint.ts";
-
-export type { CallOptions };
 
 /** Maximum number of calls in a batch, the same as in geth. */
 const BATCH_MAX = 1_000;
@@ -85,8 +81,8 @@ export function isRpcError(error: unknown): error is RpcRefusedError | RpcUnavai
   return error instanceof RpcRefusedError || error instanceof RpcUnavailableError || error instanceof RpcResultError;
 }
 
-export function createRpc({ jwtSecret, ...options }: RpcOptions & { readonly jwtSecret?: Uint8Array }): RpcClient {
-  return new HttpRpcClient(jwtSecret ? { ...options, headers: engineHeaders(jwtSecret, systemClock) } : options);
+export function createRpc(options: RpcOptions): RpcClient {
+  return new HttpRpcClient(options);
 }
 
 const errorSchema = z.object({ error: z.object({ code: z.number(), message: z.string() }) });

@@ -7,8 +7,6 @@ import { timeLimit } from "../runtime/timeLimit.ts";
 import { RpcRefusedError, RpcUnavailableError, type RpcClient } from "./rpcClient.ts";
 import type { Call, CallOptions } from "./rpcEndpoint.ts";
 
-export type { Call };
-
 export interface Answer {
   readonly result: unknown;
 }
@@ -46,9 +44,6 @@ export interface RpcLimits {
   readonly timeoutMs: number;
 }
 
-export type ProxyPorts = RpcService & { readonly node: RpcClient };
-export type ProxyLimits = RpcLimits;
-
 const PARSE_ERROR = -32_700;
 export const INVALID_REQUEST = -32_600;
 export const METHOD_NOT_FOUND = -32_601;
@@ -85,7 +80,7 @@ export function addRpcRoute(app: FastifyInstance, service: RpcService, limits: R
 }
 
 /** Handles a request body that contains a single call or a batch. */
-export async function answerBody(body: string, service: RpcService, limits: RpcLimits): Promise<string> {
+async function answerBody(body: string, service: RpcService, limits: RpcLimits): Promise<string> {
   const { node, logger, clock = systemClock } = service;
   const { batchMax, timeoutMs } = limits;
   let parsed: unknown;
