@@ -130,8 +130,9 @@ export class Peers {
       responseBytesMax: ANSWER_BYTES_MAX,
       signal,
       clock,
+      fetch,
       // Another checker must not be able to direct this request to a private address.
-      fetch: (target, init) => fetch(target, { ...init, redirect: "error" }),
+      redirect: "manual",
     });
     if (response.isOk && response.bytes.length === ED25519_SIGNATURE_BYTES) return response.bytes;
     const { data } = refusal.safeParse(response.json());
