@@ -10,6 +10,7 @@ import { FinalizedState, HASHES_MAX } from "../../src/l1/follower/finalizedState
 import { LINKED_BLOCKS } from "../../src/l1/follower/linkedBlocks.ts";
 import { CHECK_BLOCKS } from "../../src/l1/follower/reading.ts";
 import { L1DataError } from "../../src/l1/rpc/l1Errors.ts";
+import { systemClock } from "../../src/runtime/clock.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
 import {
   book,
@@ -253,7 +254,7 @@ it("EP-4: a rate-limiting provider delays the first start but does not prevent i
   l1.mine(100);
   let [second, count] = [0, 0];
   endpoint.behave = () => {
-    const now = Math.floor(performance.now() / 1_000);
+    const now = Math.floor(systemClock.monotonicMs() / 1_000);
     [second, count] = [now, now === second ? count + 1 : 1];
     return count > 40 ? { status: 429, body: "" } : undefined;
   };

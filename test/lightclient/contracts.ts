@@ -9,6 +9,7 @@ import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
 import type { Domain } from "../../src/protocol/Domain.ts";
 import * as Header from "../../src/protocol/Header.ts";
 import { CommitteeId, ValidatorId } from "../../src/protocol/scalars.ts";
+import { messageOf } from "../../src/runtime/errors.ts";
 import type { ConfirmationVerifier, L1LightClient } from "../../types/ethers-contracts/index.js";
 import { addValidators, deployWorld, install, rotate, type World } from "../contracts/support/world.ts";
 import { bls, EPOCH_LENGTH, genesis, type SecretCommittee } from "../support/chain.ts";
@@ -142,7 +143,7 @@ export async function revertOf(transaction: Promise<{ wait(): Promise<unknown> }
     await (await transaction).wait();
     return undefined;
   } catch (error) {
-    const name = /custom error '(\w+)\(/.exec(error instanceof Error ? error.message : "")?.[1];
+    const name = /custom error '(\w+)\(/.exec(messageOf(error))?.[1];
     if (name === undefined) throw error;
     return name;
   }
