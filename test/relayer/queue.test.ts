@@ -7,6 +7,7 @@ import { toIntent, standalone } from "../../relayer/duties/drafts.ts";
 import { ZERO_HASH } from "../../src/crypto/hash.ts";
 import { systemClock } from "../../src/runtime/clock.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
+import { campaignSize } from "../support/campaignSize.ts";
 import { until } from "../support/until.ts";
 import { openForTest, presentBackends, type OpenedBackend } from "./support/backends.ts";
 
@@ -19,7 +20,10 @@ const droppedAs = (verdict: "already-done" | "unrecoverable", error: string): In
 
 const intentOf = (label: string): Intent => toIntent(1n, standalone(label, ACCOUNT, "0x01", "advance"));
 
-describe.each(presentBackends())("the queue on %s", (kind) => {
+// Creating a PGlite database takes seconds, so the short run uses PGlite only if there is no Redis.
+const all = presentBackends();
+
+describe.each(campaignSize({ short: all.slice(0, 2), full: all }))("the queue on %s", (kind) => {
   let opened: OpenedBackend;
   let queue: IntentQueue;
   /** Seconds that the queue's clock is ahead. */
