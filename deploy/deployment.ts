@@ -4,6 +4,7 @@ import { formatEther, id, isError, type Signer } from "ethers";
 import { z } from "zod";
 
 import type { Hex } from "../src/codec/hex.ts";
+import { toJson } from "../src/codec/json.ts";
 import { developmentTokenAt } from "../src/l1/contracts.ts";
 import type { AddressBook, RemoteBook } from "../src/l1/deployment/addressBook.ts";
 import { readCompiled } from "../src/l1/deployment/contractCode.ts";
@@ -127,9 +128,7 @@ async function readOrigin(
   { settings, planFile, contractsAt }: Plan,
 ): Promise<Origin> {
   const deployer = await signer.getAddress();
-  const hash = id(
-    JSON.stringify(settings, (_name, value: unknown) => (typeof value === "bigint" ? `${value}` : value)),
-  );
+  const hash = id(toJson(settings));
   if (existsSync(planFile)) {
     const known = originSchema.parse(JSON.parse(readFileSync(planFile, "utf8")));
     const other =

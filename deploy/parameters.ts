@@ -4,6 +4,8 @@ import { isAddress, parseEther } from "ethers";
 import JSON5 from "json5";
 import { z } from "zod";
 
+import { messageOf } from "../src/runtime/errors.ts";
+
 const seconds = z.int().positive();
 /** A possibly fractional amount, converted to the contracts' 18-decimal format. */
 const amount = z
@@ -45,7 +47,7 @@ export function readParameters(path: string): Parameters {
   try {
     value = JSON5.parse(readFileSync(path, "utf8"));
   } catch (error) {
-    throw new ParametersError(`${path} cannot be read: ${error instanceof Error ? error.message : String(error)}`);
+    throw new ParametersError(`${path} cannot be read: ${messageOf(error)}`);
   }
   const result = schema.safeParse(value);
   if (result.success) return result.data;

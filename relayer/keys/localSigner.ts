@@ -1,5 +1,6 @@
 import { Transaction, Wallet, type BaseWallet } from "ethers";
 
+import { decryptAccount } from "../../src/program/accountKeystore.ts";
 import { readSecretFile } from "../../src/program/secretFile.ts";
 import { KeyError, type Signer, type UnsignedTransaction } from "../tx/signer.ts";
 
@@ -27,11 +28,7 @@ export function signerFromKey(text: string, origin: string): Signer {
 /** An encrypted JSON keystore (Web3 Secret Storage), as geth and ethers write it. */
 export async function signerFromKeystore(path: string, passwordFile: string): Promise<Signer> {
   const password = readSecretFile(passwordFile).trim();
-  const json = readSecretFile(path).trim();
-  try {
-    return localSigner(await Wallet.fromEncryptedJson(json, password));
-  } catch (error) {
-    const reason = error instanceof Error && /password/i.test(error.message) ? "wrong password" : "not a keystore";
-    throw new KeyError(`${path} cannot be opened: ${reason}`);
-  }
+  const opened = await decryptAccount(readSecretFile(path).trim(), password);
+  if ("reason" in opened) throw new KeyError(`${path} cannot be opened: ${opened.reason}`);
+  return localSigner(opened);
 }

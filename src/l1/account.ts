@@ -1,6 +1,7 @@
 import { isCallException, isError, Wallet, type BaseWallet, type TransactionReceipt } from "ethers";
 
 import { ConfigError } from "../config/configTable.ts";
+import { decryptAccount } from "../program/accountKeystore.ts";
 import { readPasswordFile } from "../program/keystore.ts";
 import { systemClock } from "../runtime/clock.ts";
 import { silentLogger } from "../runtime/logger.ts";
@@ -38,12 +39,9 @@ export async function openWallet(keyFile: string, passwordFile?: string): Promis
     throw new ConfigError([`${keyFile} does not contain a private key`]);
   }
   if (passwordFile === undefined) throw new ConfigError([`the encrypted keystore ${keyFile} needs a password file`]);
-  const password = await readPasswordFile(passwordFile);
-  try {
-    return await Wallet.fromEncryptedJson(secret, password);
-  } catch {
-    throw new ConfigError([`cannot decrypt ${keyFile} with the password in ${passwordFile}`]);
-  }
+  const opened = await decryptAccount(secret, await readPasswordFile(passwordFile));
+  if ("reason" in opened) throw new ConfigError([`cannot decrypt ${keyFile} with the password in ${passwordFile}`]);
+  return opened;
 }
 
 /** A transaction was rejected by L1 or reverted. */

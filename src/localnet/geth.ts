@@ -8,6 +8,7 @@ import * as z from "zod";
 
 import type { L1Client } from "../l1/rpc/l1Client.ts";
 import { sleep, systemClock } from "../runtime/clock.ts";
+import { messageOf } from "../runtime/errors.ts";
 import type { LocalL1 } from "./anvil.ts";
 import type { DevChain } from "./devChain.ts";
 import { gethConfigAt } from "./l1Fork.ts";
@@ -42,7 +43,7 @@ export async function startGeth(processes: Processes, options: GethOptions): Pro
   const folder = join(options.dataDir, "geth");
   const run = (...args: string[]): Promise<{ stdout: string }> =>
     promisify(execFile)(binary, args, { maxBuffer: OUTPUT_BYTES_MAX }).catch((error: unknown) => {
-      throw new ProcessError(`could not run ${binary} as geth: ${error instanceof Error ? error.message : ""}`);
+      throw new ProcessError(`could not run ${binary} as geth: ${messageOf(error)}`);
     });
   // Reuse the chain from an earlier run, if there is one.
   if (!existsSync(join(folder, GENESIS_FILE))) await createChain(folder, options, run);

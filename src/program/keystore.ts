@@ -4,6 +4,7 @@ import { promisify } from "node:util";
 
 import { z } from "zod";
 
+import { hexPattern } from "../codec/schemas.ts";
 import { SetupError } from "../runtime/exitCode.ts";
 import type { Random } from "../runtime/random.ts";
 import type { FileSystem } from "../storage/fileSystem.ts";
@@ -47,7 +48,8 @@ export class KeystoreError extends SetupError {
 
 const hex = z
   .string()
-  .regex(/^(?:[0-9a-fA-F]{2})*$/)
+  // EIP-2335 writes bytes without the 0x.
+  .refine((text) => hexPattern().test(`0x${text}`), "expected hexadecimal bytes")
   .transform((text) => Buffer.from(text, "hex"));
 const positive = z.int().positive();
 

@@ -52,7 +52,7 @@ class Target {
     interrupted = new AbortController().signal,
   ): Promise<string> {
     const files = ["--cluster", this.file("cluster.json"), "--address-book", this.file("addresses.json")];
-    const all = [join(ROOT, "deploy", "deploy.ts"), command, "--parameters", parameters, ...files, ...args];
+    const all = [join(ROOT, "deploy", "main.ts"), command, "--parameters", parameters, ...files, ...args];
     return runTool(command, all, { L1_URL: this.#url }, interrupted);
   }
 

@@ -1,16 +1,17 @@
 import { randomBytes } from "node:crypto";
 
-import fastify, { type FastifyInstance } from "fastify";
+import type { FastifyInstance } from "fastify";
 
 import { pageMessage } from "../../api/walletMessages.ts";
+import { listen } from "../../http/listen.ts";
 import { pageOf, type Page } from "../../http/page.ts";
+import { createServer } from "../../http/server.ts";
 import type { WalletSession } from "./session.ts";
 
 const HOST = "127.0.0.1";
 const TOKEN_BYTES = 16;
 const PAGES_MAX = 16;
 const REQUESTS_MAX = 10_000;
-const CONNECTIONS_MAX = 128;
 const BODY_BYTES_MAX = 32_768;
 /** How long a disconnected page waits before reconnecting. */
 const RETRY_MS = 1_000;
@@ -27,8 +28,7 @@ export interface PageServer {
 
 /** Serves a session's page to local browsers that know its secret URL. Other websites cannot use it. */
 export async function servePage(session: WalletSession, page: Page): Promise<PageServer> {
-  const app = fastify({ bodyLimit: BODY_BYTES_MAX });
-  app.server.maxConnections = CONNECTIONS_MAX;
+  const app = createServer({ exposure: "local", bodyBytesMax: BODY_BYTES_MAX });
   const [token, singleUseToken] = [randomBytes(TOKEN_BYTES).toString("hex"), randomBytes(TOKEN_BYTES).toString("hex")];
   let origin = "";
   app.addHook("onRequest", ({ headers }, reply, done) => {
@@ -52,7 +52,7 @@ export async function servePage(session: WalletSession, page: Page): Promise<Pag
     },
     { prefix: `/${token}` },
   );
-  origin = await app.listen({ host: HOST, port: 0 });
+  origin = await listen(app, { what: "the wallet page", host: HOST, port: 0, settings: "--wallet" });
   return {
     port: Number(new URL(origin).port),
     url: `${origin}/${token}`,

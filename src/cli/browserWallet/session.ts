@@ -1,6 +1,7 @@
 import type { Method, PageMessage, Purpose, View } from "../../api/walletMessages.ts";
 import { assert } from "../../runtime/assert.ts";
 import type { CancelTimer, Clock } from "../../runtime/clock.ts";
+import { Serial } from "../../runtime/serial.ts";
 import { BrowserWalletError, type BrowserWalletFault } from "./error.ts";
 
 const MS_PER_MINUTE = 60_000;
@@ -24,11 +25,11 @@ export class WalletSession {
   readonly #clock: Clock;
   readonly #onAbsence: () => void;
   readonly #pages = new Set<(view: View) => void>();
+  readonly #turns = new Serial();
   #view: View;
   #requests = 0;
   #settle: ((answer: string | BrowserWalletError) => void) | undefined;
   #cancelAbsence: CancelTimer | undefined;
-  #turn: Promise<unknown> = Promise.resolve();
 
   constructor({ chain, clock, onAbsence }: SessionOptions) {
     this.#clock = clock;
@@ -58,9 +59,7 @@ export class WalletSession {
 
   /** Serializes work so that only one wallet request is pending at a time. */
   inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const turn = this.#turn.then(work);
-    this.#turn = turn.catch(() => undefined);
-    return turn;
+    return this.#turns.run(work);
   }
 
   async ask(method: Method, params: readonly unknown[] = []): Promise<string> {

@@ -7,6 +7,7 @@ import { SigningKey } from "ethers";
 
 import { toHex } from "../../codec/hex.ts";
 import { createRpc, type Rpc } from "../../http/rpcClient.ts";
+import { messageOf } from "../../runtime/errors.ts";
 import { systemRandom } from "../../runtime/random.ts";
 import { writeSecret } from "../layout.ts";
 import { StartError } from "../options.ts";
@@ -193,6 +194,6 @@ async function initialize(opGeth: string, folder: string, genesisFile: string): 
   rmSync(folder, { recursive: true, force: true });
   const args = ["init", "--datadir", folder, "--state.scheme", "hash", genesisFile];
   await promisify(execFile)(opGeth, args, { maxBuffer: OUTPUT_BYTES_MAX }).catch((error: unknown) => {
-    throw new StartError(`op-geth rejected ${genesisFile}: ${error instanceof Error ? error.message : ""}`);
+    throw new StartError(`op-geth rejected ${genesisFile}: ${messageOf(error)}`);
   });
 }

@@ -9,6 +9,7 @@ import * as z from "zod";
 
 import { runUntilStopped } from "../../program/service.ts";
 import { sleep, systemClock } from "../../runtime/clock.ts";
+import { messageOf } from "../../runtime/errors.ts";
 import { isAborted } from "../../runtime/timeLimit.ts";
 import { clientFromNetworkFile, readNetworkFile } from "../../sdk/networkFile.ts";
 import { swapId, type Swap } from "../../sdk/swaps/contract.ts";
@@ -106,7 +107,7 @@ await runUntilStopped("taker", "error", async (_logger, signal) => {
     try {
       if (isTrading && open.size < OPEN_MAX) await trade(number % 2 === 0 ? [first, second] : [second, first]);
     } catch (error) {
-      if (!isAborted(signal)) say(`The swap failed: ${error instanceof Error ? error.message : String(error)}`);
+      if (!isAborted(signal)) say(`The swap failed: ${messageOf(error)}`);
     }
     await sleep(systemClock, restMs);
   }

@@ -1,7 +1,6 @@
-/** Deploys the contracts of a network, and checks a deployment. See docs/operating/deploying.md. */
+/** What the commands of `npm run deploy` do. */
 import { existsSync } from "node:fs";
 
-import { Command, Option } from "commander";
 import { parseEther, type Signer } from "ethers";
 
 import { fromHex, toHex } from "../src/codec/hex.ts";
@@ -10,9 +9,9 @@ import { developmentTokenAt } from "../src/l1/contracts.ts";
 import { readAddressBook, readRemoteBook } from "../src/l1/deployment/addressBook.ts";
 import { readClusterFile } from "../src/l1/deployment/clusterFile.ts";
 import type { L1Client } from "../src/l1/rpc/l1Client.ts";
-import { describeError } from "../src/program/failure.ts";
-import { httpUrl, l1Address, recipientAddress, wholeNumber } from "../src/program/options.ts";
+import { setExitCode } from "../src/program/exit.ts";
 import { busy, print } from "../src/program/terminal.ts";
+import { EXIT_FAILURE } from "../src/runtime/exitCode.ts";
 import { writeFileDurably } from "../src/storage/durableFile.ts";
 import { checkNetwork, checkRemote, type Finding } from "./check.ts";
 import { constructions, remoteConstructions, type Settings } from "./constructions.ts";
@@ -45,10 +44,7 @@ interface MintOptions extends DeployOptions {
   readonly amount: bigint;
 }
 
-/** The address of the `L1Block` predeploy on every OP Stack chain. */
-const OP_STACK_L1_BLOCK = "0x4200000000000000000000000000000000000015";
-
-async function deploy(options: DeployOptions): Promise<void> {
+export async function deploy(options: DeployOptions): Promise<void> {
   const settings = readSettings(options);
   const planFile = planOf(options.addressBook, "--address-book");
   await withL1(options, settings, async (client) => {
@@ -58,7 +54,7 @@ async function deploy(options: DeployOptions): Promise<void> {
 }
 
 /** Deploys the network's light client on another chain. */
-async function deployOnRemoteChain(
+export async function deployOnRemoteChain(
   options: RemoteOptions & { readonly chainId: bigint; readonly l1Block: string },
 ): Promise<void> {
   const settings = readSettings(options);
@@ -72,7 +68,7 @@ async function deployOnRemoteChain(
   });
 }
 
-async function checkOnRemoteChain(options: RemoteOptions): Promise<void> {
+export async function checkOnRemoteChain(options: RemoteOptions): Promise<void> {
   const settings = readSettings(options);
   const remoteBook = readRemoteBook(options.remoteBook);
   const book = readAddressBook(options.addressBook);
@@ -100,7 +96,7 @@ function finish(bookFile: string, book: object, findings: readonly Finding[]): v
   print(`deployed and checked: ${bookFile}`);
 }
 
-async function check(options: L1Options): Promise<void> {
+export async function check(options: L1Options): Promise<void> {
   const settings = readSettings(options);
   const book = readAddressBook(options.addressBook);
   await withL1(options, settings, async ({ provider }) => {
@@ -113,11 +109,11 @@ function reportAll(findings: readonly Finding[]): void {
   report(findings.filter((finding) => !isDifference(finding)));
   report(differences);
   print(`${String(findings.length)} values compared, ${String(differences.length)} differ`);
-  if (differences.length > 0) process.exitCode = 1;
+  if (differences.length > 0) setExitCode(EXIT_FAILURE);
 }
 
 /** Mints development tokens, so that test accounts can stake. */
-async function mint({ recipient, amount, ...options }: MintOptions): Promise<void> {
+export async function mint({ recipient, amount, ...options }: MintOptions): Promise<void> {
   const settings = readSettings(options);
   const { token } = readAddressBook(options.addressBook);
   if (settings.parameters.token !== "development") {
@@ -128,6 +124,19 @@ async function mint({ recipient, amount, ...options }: MintOptions): Promise<voi
     await mined(minter.mint(recipient, parseEther(String(amount))), Infinity);
     print(`minted ${String(amount)} tokens for ${recipient}`);
   });
+}
+
+/** Writes the files that block explorers need. */
+export function writeVerificationFiles(
+  options: Options & { readonly out: string; readonly remoteBook?: string },
+): void {
+  const [book, settings] = [readAddressBook(options.addressBook), readSettings(options)];
+  const contracts =
+    options.remoteBook === undefined
+      ? constructions(book, settings)
+      : remoteConstructions(readRemoteBook(options.remoteBook), book, settings);
+  writeSources(options.out, contracts);
+  print(`wrote the verification files to ${options.out}`);
 }
 
 function isDifference({ found, expected }: Finding): boolean {
@@ -172,76 +181,3 @@ async function openSigner(
   if (account === undefined) throw new DeploymentError("the L1 node has no unlocked account: pass --account-key-file");
   return account;
 }
-
-function addOptions(command: Command): Command {
-  return command
-    .requiredOption("--parameters <file>", "parameters of the contracts, as in deploy/parameters")
-    .requiredOption("--cluster <file>", "cluster config")
-    .requiredOption("--address-book <file>", "addresses of the contracts");
-}
-
-function addL1Options(command: Command): Command {
-  const url = new Option("--l1-url <url>", "L1 endpoint").env("L1_URL").argParser(httpUrl).makeOptionMandatory();
-  return addOptions(command).addOption(url);
-}
-
-function addRemoteOptions(command: Command): Command {
-  const url = new Option("--remote-url <url>", "endpoint of the other chain").env("REMOTE_URL").argParser(httpUrl);
-  return addOptions(command)
-    .addOption(url.makeOptionMandatory())
-    .requiredOption("--remote-book <file>", "addresses of the contracts on the other chain");
-}
-
-function addAccountOptions(command: Command): Command {
-  return command
-    .option("--account-key-file <file>", "private key in hexadecimal, or encrypted JSON keystore; chmod 600")
-    .option("--account-password-file <file>", "password of an encrypted keystore; chmod 600");
-}
-
-const program = new Command("deploy").description("deploys the contracts of a network, and checks a deployment");
-addAccountOptions(addL1Options(program.command("run", { isDefault: true })))
-  .description("creates every contract that does not exist yet, and writes the address book")
-  .action(deploy);
-addAccountOptions(addL1Options(program.command("mint")))
-  .description("mints test tokens for an account, if the network has a development token")
-  .requiredOption("--recipient <address>", "account that receives the tokens", recipientAddress)
-  .requiredOption("--amount <tokens>", "number of whole tokens", wholeNumber)
-  .action(mint);
-addL1Options(program.command("check"))
-  .description("compares the contracts on L1 with this build and the parameters; exit code 1 if anything differs")
-  .action(check);
-addAccountOptions(addRemoteOptions(program.command("remote")))
-  .description(
-    "deploys a light client and the contracts that use it on another chain, such as an OP Stack chain, and writes their address book",
-  )
-  .requiredOption("--chain-id <id>", "chain id of the other chain", wholeNumber)
-  .option(
-    "--l1-block <address>",
-    "contract on that chain that provides the newest L1 block hash",
-    l1Address,
-    OP_STACK_L1_BLOCK,
-  )
-  .action(deployOnRemoteChain);
-addRemoteOptions(program.command("check-remote"))
-  .description(
-    "compares the contracts on another chain with this build and the parameters; exit code 1 if anything differs",
-  )
-  .action(checkOnRemoteChain);
-addOptions(program.command("sources"))
-  .description("writes the files that block explorers need to verify the contracts; works offline")
-  .requiredOption("--out <directory>", "output directory")
-  .option("--remote-book <file>", "use the contracts in this remote address book instead of those on L1")
-  .action((options: Options & { readonly out: string; readonly remoteBook?: string }) => {
-    const [book, settings] = [readAddressBook(options.addressBook), readSettings(options)];
-    const contracts =
-      options.remoteBook === undefined
-        ? constructions(book, settings)
-        : remoteConstructions(readRemoteBook(options.remoteBook), book, settings);
-    writeSources(options.out, contracts);
-    print(`wrote the verification files to ${options.out}`);
-  });
-
-await program.parseAsync().catch((error: unknown) => {
-  process.stderr.write(`deploy: ${describeError(error)}\n`);
-  process.exitCode = 1;
-});

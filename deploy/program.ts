@@ -1,0 +1,81 @@
+import { Command, Option } from "commander";
+
+import { describeError } from "../src/program/failure.ts";
+import { lazy } from "../src/program/lazy.ts";
+import { httpUrl, l1Address, recipientAddress, wholeNumber } from "../src/program/options.ts";
+import type { FailureStyle } from "../src/program/runProgram.ts";
+import { EXIT_FAILURE } from "../src/runtime/exitCode.ts";
+
+/** No service manager runs this program, so all its failures have the same exit code. */
+export const DEPLOY_FAILURES: Partial<FailureStyle> = {
+  describe: (error) => `deploy: ${describeError(error)}`,
+  exitCodeOf: () => EXIT_FAILURE,
+  usageExitCode: EXIT_FAILURE,
+};
+
+/** The address of the `L1Block` predeploy on every OP Stack chain. */
+const OP_STACK_L1_BLOCK = "0x4200000000000000000000000000000000000015";
+
+/** Defines the command line of `npm run deploy`. See docs/operating/deploying.md. */
+export function createDeployCommand(name = "deploy"): Command {
+  const program = new Command(name).description("deploys the contracts of a network, and checks a deployment");
+  addAccountOptions(addL1Options(program.command("run", { isDefault: true })))
+    .description("creates every contract that does not exist yet, and writes the address book")
+    .action(lazy(async () => (await import("./actions.ts")).deploy));
+  addAccountOptions(addL1Options(program.command("mint")))
+    .description("mints test tokens for an account, if the network has a development token")
+    .requiredOption("--recipient <address>", "account that receives the tokens", recipientAddress)
+    .requiredOption("--amount <tokens>", "number of whole tokens", wholeNumber)
+    .action(lazy(async () => (await import("./actions.ts")).mint));
+  addL1Options(program.command("check"))
+    .description("compares the contracts on L1 with this build and the parameters; exit code 1 if anything differs")
+    .action(lazy(async () => (await import("./actions.ts")).check));
+  addAccountOptions(addRemoteOptions(program.command("remote")))
+    .description(
+      "deploys a light client and the contracts that use it on another chain, such as an OP Stack chain, and writes their address book",
+    )
+    .requiredOption("--chain-id <id>", "chain id of the other chain", wholeNumber)
+    .option(
+      "--l1-block <address>",
+      "contract on that chain that provides the newest L1 block hash",
+      l1Address,
+      OP_STACK_L1_BLOCK,
+    )
+    .action(lazy(async () => (await import("./actions.ts")).deployOnRemoteChain));
+  addRemoteOptions(program.command("check-remote"))
+    .description(
+      "compares the contracts on another chain with this build and the parameters; exit code 1 if anything differs",
+    )
+    .action(lazy(async () => (await import("./actions.ts")).checkOnRemoteChain));
+  addOptions(program.command("sources"))
+    .description("writes the files that block explorers need to verify the contracts; works offline")
+    .requiredOption("--out <directory>", "output directory")
+    .option("--remote-book <file>", "use the contracts in this remote address book instead of those on L1")
+    .action(lazy(async () => (await import("./actions.ts")).writeVerificationFiles));
+  return program;
+}
+
+function addOptions(command: Command): Command {
+  return command
+    .requiredOption("--parameters <file>", "parameters of the contracts, as in deploy/parameters")
+    .requiredOption("--cluster <file>", "cluster config")
+    .requiredOption("--address-book <file>", "addresses of the contracts");
+}
+
+function addL1Options(command: Command): Command {
+  const url = new Option("--l1-url <url>", "L1 endpoint").env("L1_URL").argParser(httpUrl).makeOptionMandatory();
+  return addOptions(command).addOption(url);
+}
+
+function addRemoteOptions(command: Command): Command {
+  const url = new Option("--remote-url <url>", "endpoint of the other chain").env("REMOTE_URL").argParser(httpUrl);
+  return addOptions(command)
+    .addOption(url.makeOptionMandatory())
+    .requiredOption("--remote-book <file>", "addresses of the contracts on the other chain");
+}
+
+function addAccountOptions(command: Command): Command {
+  return command
+    .option("--account-key-file <file>", "private key in hexadecimal, or encrypted JSON keystore; chmod 600")
+    .option("--account-password-file <file>", "password of an encrypted keystore; chmod 600");
+}
