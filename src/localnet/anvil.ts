@@ -4,10 +4,12 @@ import { dirname, join } from "node:path";
 import { gunzipSync } from "node:zlib";
 
 import { createRpc, type Rpc } from "../http/rpcClient.ts";
+import { expectPresent } from "../runtime/assert.ts";
 import { sleep, systemClock } from "../runtime/clock.ts";
 import { writeFileDurably } from "../storage/durableFile.ts";
 import { L1_BLOCK_SECONDS } from "./localCluster.ts";
-import { describeExit, ProcessError, type Managed, type Processes } from "./processes.ts";
+import { ProcessError, type Managed, type Processes } from "./processes.ts";
+import { untilReady } from "./ready.ts";
 
 export interface AnvilOptions {
   readonly dataDir: string;
@@ -34,8 +36,6 @@ export interface LocalL1 {
   readonly url: string;
 }
 
-const START_TIMEOUT_MS = 20_000;
-const POLL_MS = 50;
 /** The first account deploys and mints. The second is the web page's development wallet. */
 const ACCOUNTS = 2;
 /** Kept small so that the production finality rule works on a brand-new chain. */
@@ -77,14 +77,10 @@ export async function startAnvil(processes: Processes, options: AnvilOptions): P
     cwd: options.dataDir,
     logFile,
   });
-  const deadline = systemClock.monotonicMs() + START_TIMEOUT_MS;
-  while (systemClock.monotonicMs() < deadline) {
-    if (managed.exit() !== undefined) throw new ProcessError(`the L1 node did not start: ${describeExit(managed)}`);
-    const port = /Listening on \S+:(\d+)/.exec(readFileSync(logFile, "utf8").slice(before))?.[1];
-    if (port !== undefined) return { process: managed, url: `http://127.0.0.1:${port}` };
-    await sleep(systemClock, POLL_MS);
-  }
-  throw new ProcessError(`the L1 node did not listen within ${String(START_TIMEOUT_MS)} ms; see ${logFile}`);
+  const loggedPort = (): string | undefined =>
+    /Listening on \S+:(\d+)/.exec(readFileSync(logFile, "utf8").slice(before))?.[1];
+  await untilReady(managed, () => Promise.resolve(loggedPort() !== undefined));
+  return { process: managed, url: `http://127.0.0.1:${expectPresent(loggedPort(), "anvil's port")}` };
 }
 
 function anvilArguments(options: AnvilOptions, state: string): readonly string[] {

@@ -1,8 +1,8 @@
 import type * as Header from "../protocol/Header.ts";
 import { Height, type CommitteeId, type Epoch } from "../protocol/scalars.ts";
-import { sleep, systemClock } from "../runtime/clock.ts";
+import { systemClock } from "../runtime/clock.ts";
 import type { Client } from "../sdk/client.ts";
-import { SdkError } from "../sdk/errors.ts";
+import { despiteOutages } from "./retries.ts";
 
 /** The chain as seen by an external client that verifies every block. */
 export interface ChainWatch {
@@ -17,7 +17,6 @@ export interface ChainWatch {
 
 /** The number of recent samples kept for percentiles. */
 const SAMPLES_MAX = 10_000;
-const RETRY_MS = 200;
 
 /** Watches the blocks above `height`. */
 export function watchChain(
@@ -46,12 +45,9 @@ export function watchChain(
     finalityMs,
     run: async (signal) => {
       while (!signal.aborted) {
-        try {
+        await despiteOutages(signal, async () => {
           for await (const { header } of client.watch({ from: Height(height + 1n), signal })) take(header);
-        } catch (error) {
-          if (!(error instanceof SdkError)) throw error;
-          await sleep(systemClock, RETRY_MS);
-        }
+        });
       }
     },
   };

@@ -13,7 +13,8 @@ import type { LocalL1 } from "./anvil.ts";
 import type { DevChain } from "./devChain.ts";
 import { gethConfigAt } from "./l1Fork.ts";
 import type { L1Fork } from "./options.ts";
-import { describeExit, ProcessError, type Processes } from "./processes.ts";
+import { ProcessError, type Processes } from "./processes.ts";
+import { get, untilReady } from "./ready.ts";
 
 export interface GethOptions {
   readonly binary: string;
@@ -25,7 +26,6 @@ export interface GethOptions {
   readonly fork?: L1Fork | undefined;
 }
 
-const START_TIMEOUT_MS = 30_000;
 const POLL_MS = 250;
 const GENESIS_FILE = "genesis.json";
 /** The local chain's block gas limit matches Ethereum's, which has room for the largest contract under either fork. */
@@ -64,14 +64,9 @@ export async function startGeth(processes: Processes, options: GethOptions): Pro
     logFile: join(options.dataDir, "logs", "l1.log"),
   });
   const url = `http://127.0.0.1:${String(port)}`;
-  const deadline = systemClock.monotonicMs() + START_TIMEOUT_MS;
-  while (systemClock.monotonicMs() < deadline) {
-    if (managed.exit() !== undefined) throw new ProcessError(`geth did not start: ${describeExit(managed)}`);
-    const isThere = await fetch(url).then(...([() => true, () => false] as const));
-    if (isThere) return { process: managed, url };
-    await sleep(systemClock, POLL_MS);
-  }
-  throw new ProcessError(`geth did not respond within ${String(START_TIMEOUT_MS)} ms`);
+  // Any response will do.
+  await untilReady(managed, () => get(url).then(() => true));
+  return { process: managed, url };
 }
 
 async function createChain(

@@ -3,13 +3,14 @@ import type { Wallet } from "ethers";
 import { mined } from "../l1/account.ts";
 import { confirmationVerifierAt } from "../l1/contracts.ts";
 import type { AddressBook } from "../l1/deployment/addressBook.ts";
-import { sleep, systemClock } from "../runtime/clock.ts";
+import { systemClock } from "../runtime/clock.ts";
 import { messageOf } from "../runtime/errors.ts";
+import { retry, type RetryOptions } from "../runtime/retry.ts";
 import type { Client } from "../sdk/client.ts";
-import { SdkError } from "../sdk/errors.ts";
 import type { CheckpointSource } from "../sdk/l1/checkpointSource.ts";
 import type { TransactionProofOnL1 } from "../sdk/l1/l1Proof.ts";
 import { StartError } from "./options.ts";
+import { fixedPause } from "./retries.ts";
 import type { Rollup, UserTransaction } from "./rollup.ts";
 
 /** Proves users' transactions to the contracts on L1. */
@@ -20,8 +21,12 @@ export interface L1Prover {
   prove(rollup: Rollup, transaction: UserTransaction): Promise<number>;
 }
 
-const ATTEMPTS = 20;
-const RETRY_MS = 500;
+const RETRIES: RetryOptions = {
+  clock: systemClock,
+  backoff: fixedPause(500),
+  attemptsMax: 20,
+  isTransient: () => true,
+};
 
 export function createProver(
   client: Client,
@@ -37,21 +42,18 @@ export function createProver(
     transaction: UserTransaction,
     use: (proof: TransactionProofOnL1) => Promise<T>,
   ): Promise<T> {
-    let last: unknown;
-    for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
-      try {
+    try {
+      return await retry(RETRIES, async () => {
         const { hash } = transaction;
         const confirmation = hash && (await client.confirmation(rollup.namespace, hash));
         if (confirmation === undefined) throw new StartError(`${rollup.name}: ${String(hash)} is not final`);
-        return await use(await client.proveTransaction(confirmation, checkpoints));
-      } catch (error) {
-        last = error;
-        if (error instanceof SdkError || error instanceof StartError) await sleep(systemClock, RETRY_MS);
-        else await sleep(systemClock, RETRY_MS / 2);
-      }
+        return use(await client.proveTransaction(confirmation, checkpoints));
+      });
+    } catch (error) {
+      throw new StartError(
+        `${rollup.name}: ${String(transaction.hash)} could not be proven on L1: ${messageOf(error)}`,
+      );
     }
-    const reason = messageOf(last);
-    throw new StartError(`${rollup.name}: ${String(transaction.hash)} could not be proven on L1: ${reason}`);
   }
 
   return {

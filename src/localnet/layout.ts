@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 
 import { readClusterFile } from "../l1/deployment/clusterFile.ts";
+import { readSecretFile } from "../program/secretFile.ts";
 import type * as ClusterConfig from "../protocol/ClusterConfig.ts";
 import { writeFileDurably } from "../storage/durableFile.ts";
 import { CLUSTER_NAME } from "./localCluster.ts";
@@ -61,4 +62,9 @@ export function writeCluster(layout: Layout, cluster: ClusterConfig.ClusterConfi
 
 export function writeSecret(path: string, text: string): void {
   writeFileDurably(path, `${text}\n`, { mode: 0o600 });
+}
+
+/** These keys are worthless, so a copy of the directory works even if it has lost its permissions. */
+export function readSecret(path: string): string {
+  return readSecretFile(path, { ifExposed: "accept" }).trim();
 }

@@ -1,8 +1,14 @@
-import type { Binaries } from "./opStack/binaries.ts";
-
 export const L1_FORKS = ["osaka", "amsterdam"] as const;
 /** A fork by the name of its execution layer. Amsterdam is that of Glamsterdam. */
 export type L1Fork = (typeof L1_FORKS)[number];
+
+/** The paths of the OP Stack binaries, which are not available from any package registry. */
+export interface Binaries {
+  readonly opNode: string;
+  readonly opGeth: string;
+  /** Without op-batcher, the chain's blocks never reach L1. */
+  readonly opBatcher: string | undefined;
+}
 
 /** The options of `npm start`. */
 export interface StartOptions {
@@ -41,6 +47,8 @@ export interface StartOptions {
 export const VALIDATORS_MIN = 4;
 export const VALIDATORS_MAX = 12;
 export const BLOCKS_MAX = 100_000;
+/** The longest period that a user can choose. The deployed one is longer. */
+export const UNBONDING_SECONDS_MAX = 86_400;
 
 /** The local network failed to start or failed one of its checks. */
 export class StartError extends Error {

@@ -1,10 +1,11 @@
 import { spawn } from "node:child_process";
 import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
-import type { Writable } from "node:stream";
-import { fileURLToPath } from "node:url";
 
 import { systemClock } from "../runtime/clock.ts";
+import { aborted, timeLimit } from "../runtime/timeLimit.ts";
+import { ReaperLink } from "./reaperLink.ts";
+import { signalGroup } from "./signalGroup.ts";
 
 /** A process failed to start or exited unexpectedly. */
 export class ProcessError extends Error {
@@ -43,6 +44,9 @@ export interface Managed {
   stop(): Promise<boolean>;
 }
 
+/** What it takes to say how a process is doing. */
+export type Watched = Pick<Managed, "spec" | "exit">;
+
 export interface Processes {
   /** Starts a process in its own group, so that Ctrl-C in the terminal reaches only the parent. */
   start(spec: ProcessSpec): Managed;
@@ -63,7 +67,7 @@ export function createProcesses(): Processes {
   const running = new Map<string, Managed>();
   const unexpected: Managed[] = [];
   const callbacks: ((process: Managed) => void)[] = [];
-  const reaper = startReaper();
+  const reaper = new ReaperLink();
 
   function start(spec: ProcessSpec): Managed {
     let run: ProcessRun;
@@ -146,23 +150,13 @@ async function stop(run: ProcessRun): Promise<boolean> {
   run.isExitExpected = true;
   if (run.exit !== undefined) return true;
   signalGroup(run.pid, "SIGTERM");
-  const inTime = await within(STOP_GRACE_MS, run.exited);
+  const grace = timeLimit(systemClock, STOP_GRACE_MS);
+  await Promise.race([run.exited, aborted(grace.signal)]);
+  const inTime = !grace.signal.aborted;
+  grace.end();
   signalGroup(run.pid, "SIGKILL");
   await run.exited;
   return inTime;
-}
-
-/** Resolves to whether `event` happened before the timeout. Leaves no timer behind. */
-function within(timeoutMs: number, event: Promise<void>): Promise<boolean> {
-  return new Promise((resolve) => {
-    const cancel = systemClock.setTimer(timeoutMs, () => {
-      resolve(false);
-    });
-    void event.then(() => {
-      cancel();
-      resolve(true);
-    });
-  });
 }
 
 function spawnInGroup(spec: ProcessSpec): ProcessRun {
@@ -197,52 +191,6 @@ function inheritedEnvironment(): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("CREMA_")));
 }
 
-function signalGroup(pid: number, name: NodeJS.Signals): void {
-  try {
-    process.kill(-pid, name);
-  } catch {
-    // The group has already exited.
-  }
-}
-
-interface Reaper {
-  add(pid: number): void;
-  remove(pid: number): void;
-  end(): void;
-}
-
-function startReaper(): Reaper {
-  const script = fileURLToPath(new URL("./reaper.ts", import.meta.url));
-  const pids = new Set<number>();
-  const launch = (): Writable => {
-    const child = spawn(process.execPath, [script], { detached: true, stdio: ["pipe", "ignore", "ignore"] });
-    child.on("error", () => undefined);
-    child.stdin.on("error", () => undefined);
-    child.once("exit", () => {
-      if (!isOver) input = launch();
-    });
-    child.unref();
-    for (const pid of pids) child.stdin.write(`add ${String(pid)}\n`);
-    return child.stdin;
-  };
-  let isOver = false;
-  let input = launch();
-  return {
-    add: (pid) => {
-      pids.add(pid);
-      input.write(`add ${String(pid)}\n`);
-    },
-    remove: (pid) => {
-      pids.delete(pid);
-      input.write(`remove ${String(pid)}\n`);
-    },
-    end: () => {
-      isOver = true;
-      input.end();
-    },
-  };
-}
-
 /** Returns the last lines of a process's log, for exit messages. */
 function logTail(spec: ProcessSpec): string {
   try {
@@ -252,7 +200,7 @@ function logTail(spec: ProcessSpec): string {
   }
 }
 
-export function describeExit(managed: Managed): string {
+export function describeExit(managed: Watched): string {
   const exit = managed.exit();
   if (exit === undefined) return `${managed.spec.name} is running`;
   const how = exit.signal === null ? `with code ${String(exit.code)}` : `on ${exit.signal}`;

@@ -1,3 +1,4 @@
+import { setBackgroundTimer } from "../runtime/backgroundTimer.ts";
 import { systemClock } from "../runtime/clock.ts";
 
 /** Human-readable progress output, with one line per event and the elapsed time. */
@@ -22,18 +23,21 @@ const SILENCE_MS = 1_500;
 export function createProgress(toStandardError: boolean): LiveProgress {
   const stream = toStandardError ? process.stderr : process.stdout;
   let present: string | undefined = "starting";
+  let isOver = false;
   const write = (text: string): void => {
     stream.write(`${text}\n`);
-    silence.refresh();
+    cancelReminder();
+    if (!isOver) cancelReminder = setBackgroundTimer(SILENCE_MS, remind);
   };
   const event = (topic: string, text: string): void => {
     // The monotonic clock starts at zero when the process starts.
     const seconds = (systemClock.monotonicMs() / 1_000).toFixed(1).padStart(6);
     write(`${seconds} s  ${topic.padEnd(TOPIC_WIDTH)} ${text}`);
   };
-  const silence = setTimeout(() => {
+  const remind = (): void => {
     if (present !== undefined) event("", `still ${present}`);
-  }, SILENCE_MS).unref();
+  };
+  let cancelReminder = setBackgroundTimer(SILENCE_MS, remind);
   return {
     step: (text) => {
       present = text;
@@ -42,7 +46,8 @@ export function createProgress(toStandardError: boolean): LiveProgress {
     event,
     note: write,
     end: () => {
-      clearTimeout(silence);
+      isOver = true;
+      cancelReminder();
     },
   };
 }

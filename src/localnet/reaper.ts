@@ -5,21 +5,16 @@
  */
 import { createInterface } from "node:readline";
 
+import { exitNow } from "../program/exit.ts";
+import { ignoreSignals, TERMINAL_SIGNALS } from "../program/signals.ts";
 import { systemClock } from "../runtime/clock.ts";
+import { signalGroup } from "./signalGroup.ts";
 
 const GRACE_MS = 3_000;
 const groups = new Set<number>();
 
-function signal(pid: number, name: "SIGTERM" | "SIGKILL"): void {
-  try {
-    process.kill(-pid, name);
-  } catch {
-    // The group has already exited.
-  }
-}
-
 // The parent handles terminal signals. The reaper ignores them because it must outlive the parent.
-for (const name of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(name, () => undefined);
+ignoreSignals(TERMINAL_SIGNALS);
 
 const lines = createInterface({ input: process.stdin });
 lines.on("line", (line) => {
@@ -30,10 +25,10 @@ lines.on("line", (line) => {
   else groups.delete(pid);
 });
 lines.on("close", () => {
-  for (const pid of groups) signal(pid, "SIGTERM");
-  if (groups.size === 0) process.exit(0);
+  for (const pid of groups) signalGroup(pid, "SIGTERM");
+  if (groups.size === 0) exitNow();
   systemClock.setTimer(GRACE_MS, () => {
-    for (const pid of groups) signal(pid, "SIGKILL");
-    process.exit(0);
+    for (const pid of groups) signalGroup(pid, "SIGKILL");
+    exitNow();
   });
 });

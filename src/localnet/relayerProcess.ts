@@ -1,13 +1,12 @@
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { Wallet } from "ethers";
 
-import { sleep, systemClock } from "../runtime/clock.ts";
-import type { Layout } from "./layout.ts";
-import { writeSecret } from "./layout.ts";
-import { StartError } from "./options.ts";
-import { describeExit, type Managed, type Processes } from "./processes.ts";
+import { urlBelow } from "../http/httpAddress.ts";
+import { expectPresent } from "../runtime/assert.ts";
+import { readSecret, writeSecret, type Layout } from "./layout.ts";
+import type { Managed, Processes } from "./processes.ts";
+import { respondsAt, untilReady } from "./ready.ts";
 import { ROOT } from "./tools.ts";
 
 /** The local network's relayer. Its queue and poster share one process, with a private Redis if one is installed. */
@@ -33,9 +32,6 @@ export interface RelayerSetup {
   readonly account: Wallet;
   readonly port: number;
 }
-
-const READY_TIMEOUT_MS = 60_000;
-const POLL_MS = 100;
 
 export function createRelayer(setup: RelayerSetup): LocalRelayer {
   const { layout } = setup;
@@ -83,22 +79,13 @@ export function createRelayer(setup: RelayerSetup): LocalRelayer {
 
 /** Reads the relayer account that an earlier run created. */
 export function readRelayerAccount({ relayerKeyFile }: Layout): Wallet {
-  return new Wallet(readFileSync(relayerKeyFile, "utf8").trim());
+  return new Wallet(readSecret(relayerKeyFile));
 }
 
 /** Waits until the relayer reports that it is healthy. Throws if its process exits first. */
-export async function untilRelayerReady(relayer: LocalRelayer): Promise<void> {
-  const deadline = systemClock.monotonicMs() + READY_TIMEOUT_MS;
-  while (systemClock.monotonicMs() < deadline) {
-    const running = relayer.process();
-    if (running?.exit() !== undefined) throw new StartError(describeExit(running));
-    try {
-      const answer = await fetch(`${relayer.url}/healthz`, { signal: AbortSignal.timeout(1_000) });
-      if (answer.ok) return;
-    } catch {
-      // Not listening yet.
-    }
-    await sleep(systemClock, POLL_MS);
-  }
-  throw new StartError(`the relayer was not ready within ${String(READY_TIMEOUT_MS / 1000)} s`);
+export function untilRelayerReady(relayer: LocalRelayer): Promise<void> {
+  return untilReady(
+    expectPresent(relayer.process(), "the relayer's process"),
+    respondsAt(urlBelow(relayer.url, "/healthz")),
+  );
 }

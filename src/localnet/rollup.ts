@@ -4,8 +4,8 @@ import { keccakHash, type Hash } from "../crypto/hash.ts";
 import { Height, type NamespaceId } from "../protocol/scalars.ts";
 import { sleep, systemClock } from "../runtime/clock.ts";
 import type { Client } from "../sdk/client.ts";
-import { SdkError } from "../sdk/errors.ts";
 import { signEthereum } from "../sdk/transactions/ethereum.ts";
+import { despiteOutages } from "./retries.ts";
 
 /** Tracks a rollup user's transaction from signing to inclusion. */
 export interface UserTransaction {
@@ -43,7 +43,6 @@ export interface RollupOptions {
 
 /** The maximum number of transactions per run. All of them stay in memory until the network stops. */
 export const TRANSACTIONS_MAX = 1_000_000;
-const RETRY_MS = 300;
 const GAS_LIMIT = 21_000n;
 const MAX_FEE = 2_000_000_000n;
 const TIP = 1_000_000n;
@@ -100,20 +99,12 @@ async function spend(state: State, from: User, to: User, signal: AbortSignal): P
 
 /** Retries while the network is unavailable, because a lost transaction would leave a nonce gap. */
 async function submit({ client, namespace }: State, data: Uint8Array, signal: AbortSignal): Promise<void> {
-  while (!signal.aborted) {
-    try {
-      await client.submit(namespace, data, { signal });
-      return;
-    } catch (error) {
-      if (!(error instanceof SdkError)) throw error;
-      await sleep(systemClock, RETRY_MS);
-    }
-  }
+  await despiteOutages(signal, () => client.submit(namespace, data, { signal }));
 }
 
 async function follow(state: State, signal: AbortSignal): Promise<void> {
   while (!signal.aborted) {
-    try {
+    await despiteOutages(signal, async () => {
       const from = Height(state.height + 1n);
       for await (const block of state.client.follow(state.namespace, { from, signal })) {
         const { height } = block.header;
@@ -126,9 +117,6 @@ async function follow(state: State, signal: AbortSignal): Promise<void> {
         state.height = height;
         if (block.transactions.length > 0) state.onContent(height, block.transactions.length);
       }
-    } catch (error) {
-      if (!(error instanceof SdkError)) throw error;
-      await sleep(systemClock, RETRY_MS);
-    }
+    });
   }
 }

@@ -1,3 +1,4 @@
+import { urlBelow } from "../http/httpAddress.ts";
 import { lightClientAt } from "../l1/contracts.ts";
 import type * as Header from "../protocol/Header.ts";
 import { Height, NamespaceId, type CommitteeId } from "../protocol/scalars.ts";
@@ -8,10 +9,10 @@ import { percentile, watchChain, type ChainWatch } from "./chainWatch.ts";
 import { watchCheckpoints, type CheckpointWatch } from "./checkpointWatch.ts";
 import { createProver, type L1Prover } from "./l1Proofs.ts";
 import type { LocalNetwork } from "./network.ts";
-import type { StartOptions } from "./options.ts";
-import { StartError } from "./options.ts";
+import { StartError, type StartOptions } from "./options.ts";
 import type { Processes } from "./processes.ts";
 import type { Progress } from "./progress.ts";
+import { get } from "./ready.ts";
 import { untilRelayerReady } from "./relayerProcess.ts";
 import { createRollup, type Rollup } from "./rollup.ts";
 
@@ -37,6 +38,7 @@ export const NAMESPACES = ROLLUPS.map(({ namespace }) => namespace);
 const USERS = 3;
 const USER_REST_MS = 1_000;
 const POLL_MS = 100;
+const STATUS_TIMEOUT_MS = 60_000;
 const SUMMARY_MS = 10_000;
 /** How long killed processes stay down. */
 const RESTART_DELAY_MS = 1_500;
@@ -173,7 +175,7 @@ export async function killAndRestart(scene: Scene): Promise<void> {
 
 /** Returns the latest finalized height that a validator reports. */
 export async function heightOf(apiUrl: string): Promise<bigint> {
-  const answer: unknown = await (await fetch(`${apiUrl}/v1/status`)).json();
+  const answer = (await get(urlBelow(apiUrl, "/v1/status"), STATUS_TIMEOUT_MS)).json();
   const height = typeof answer === "object" && answer !== null && "height" in answer ? answer.height : undefined;
   if (typeof height !== "string" && typeof height !== "number") throw new StartError(`${apiUrl} reports no height`);
   return BigInt(height);

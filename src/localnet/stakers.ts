@@ -6,7 +6,9 @@ import type { AddressBook } from "../l1/deployment/addressBook.ts";
 import type { RpcProvider } from "../l1/rpc/rpcProvider.ts";
 import { writeProfile } from "../l1/staking/profile.ts";
 import type { RegistrationFile } from "../node/setup/registration.ts";
-import { sleep, systemClock } from "../runtime/clock.ts";
+import { systemClock } from "../runtime/clock.ts";
+import { retry } from "../runtime/retry.ts";
+import { fixedPause } from "./retries.ts";
 
 /** The ether that each account receives, far more than any fork charges it. */
 const ACCOUNT_WEI = parseEther("100");
@@ -80,13 +82,9 @@ export async function createStakers(provider: RpcProvider, book: AddressBook): P
 
 async function rotate(table: StakeTable): Promise<void> {
   const before = await table.committeeCount();
-  for (let attempt = 1; (await table.committeeCount()) <= before; attempt++) {
-    try {
-      await mined(table.rotate());
-    } catch (error) {
-      // Either the rotation is not due yet, or another account rotated first.
-      if (attempt === ROTATE_ATTEMPTS) throw error;
-      await sleep(systemClock, ROTATE_RETRY_MS);
-    }
-  }
+  const backoff = fixedPause(ROTATE_RETRY_MS);
+  // A rotation fails if it is not due yet, or if another account rotated first.
+  await retry({ clock: systemClock, backoff, attemptsMax: ROTATE_ATTEMPTS, isTransient: () => true }, async () => {
+    if ((await table.committeeCount()) <= before) await mined(table.rotate());
+  });
 }

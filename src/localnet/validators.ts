@@ -5,17 +5,18 @@ import { Wallet, type Provider } from "ethers";
 
 import { toHex } from "../codec/hex.ts";
 import type { Bls } from "../crypto/bls.ts";
+import { urlBelow } from "../http/httpAddress.ts";
 import type { AddressBook } from "../l1/deployment/addressBook.ts";
 import { parseRegistrationFile, signRegistration, type RegistrationFile } from "../node/setup/registration.ts";
-import { sleep, systemClock } from "../runtime/clock.ts";
+import { expectPresent } from "../runtime/assert.ts";
 import { systemRandom } from "../runtime/random.ts";
 import { createValidatorKeys } from "../signer/validatorKeys.ts";
 import { writeFileDurably } from "../storage/durableFile.ts";
 import { nodeFileSystem } from "../storage/nodeFileSystem.ts";
-import { writeSecret, type Layout } from "./layout.ts";
+import { readSecret, writeSecret, type Layout } from "./layout.ts";
 import { L1_CHAIN_ID } from "./localCluster.ts";
-import { StartError } from "./options.ts";
-import { describeExit, type Managed, type Processes } from "./processes.ts";
+import type { Managed, Processes } from "./processes.ts";
+import { respondsAt, untilReady } from "./ready.ts";
 import { ROOT } from "./tools.ts";
 
 /** One validator of the local network: its files, its account, and its process while it runs. */
@@ -41,8 +42,6 @@ const CONFIG_FILE = "node.json";
 const REGISTRATION_FILE = "registration.json";
 const OPERATOR_FILE = "operator.key";
 const PASSWORD_BYTES = 16;
-const READY_TIMEOUT_MS = 60_000;
-const POLL_MS = 100;
 /** The local L1 produces a block every second. */
 const L1_POLL_MS = 300;
 
@@ -117,12 +116,12 @@ export function openValidator(layout: Layout, name: string, apiUrl: string, l1: 
     apiUrl,
     configFile: join(dataDir, CONFIG_FILE),
     process: undefined,
-    operator: new Wallet(readFileSync(join(dataDir, OPERATOR_FILE), "utf8").trim(), l1),
+    operator: new Wallet(readSecret(join(dataDir, OPERATOR_FILE)), l1),
     registration: parseRegistrationFile(readFileSync(registrationFile, "utf8"), registrationFile),
   };
 }
 
-/** Starts the validator's process. Use `untilReady` to wait for its API. */
+/** Starts the validator's process. Use `untilValidatorReady` to wait for its API. */
 export function startValidator(processes: Processes, layout: Layout, validator: LocalValidator): void {
   validator.process = processes.start({
     name: validator.name,
@@ -135,18 +134,6 @@ export function startValidator(processes: Processes, layout: Layout, validator: 
 }
 
 /** Waits until the validator's API responds. If its process exits first, throws with the end of its log. */
-export async function untilReady(validator: LocalValidator): Promise<void> {
-  const deadline = systemClock.monotonicMs() + READY_TIMEOUT_MS;
-  while (systemClock.monotonicMs() < deadline) {
-    const running = validator.process;
-    if (running?.exit() !== undefined) throw new StartError(describeExit(running));
-    try {
-      const answer = await fetch(`${validator.apiUrl}/v1/status`, { signal: AbortSignal.timeout(1_000) });
-      if (answer.ok) return;
-    } catch {
-      // Not listening yet.
-    }
-    await sleep(systemClock, POLL_MS);
-  }
-  throw new StartError(`${validator.name} was not ready within ${String(READY_TIMEOUT_MS / 1000)} s`);
+export function untilValidatorReady({ name, process: started, apiUrl }: LocalValidator): Promise<void> {
+  return untilReady(expectPresent(started, `the process of ${name}`), respondsAt(urlBelow(apiUrl, "/v1/status")));
 }

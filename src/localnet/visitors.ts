@@ -8,12 +8,10 @@ import { readCompiled } from "../l1/deployment/contractCode.ts";
 import { sleep, systemClock } from "../runtime/clock.ts";
 import { writeSecret } from "./layout.ts";
 import type { LocalNetwork } from "./network.ts";
-import { StartError } from "./options.ts";
+import { StartError, UNBONDING_SECONDS_MAX } from "./options.ts";
 
 /** The default unbonding period of an interactive local network. */
 export const UNBONDING_SECONDS = 120;
-/** The longest period that a user can choose. The deployed one is longer. */
-export const UNBONDING_SECONDS_MAX = 86_400;
 const VISITOR_TOKENS = parseEther("10000");
 const REWARD_MS = 10_000;
 /** Each reward is the validator's stake divided by this, which is enough to be visible immediately. */

@@ -20,7 +20,7 @@ import { toHex } from "../../src/codec/hex.ts";
 import { createNativeBls } from "../../src/crypto/blsNative.ts";
 import { percentile } from "../../src/localnet/chainWatch.ts";
 import type { LocalNetwork } from "../../src/localnet/network.ts";
-import { untilReady, type LocalValidator } from "../../src/localnet/validators.ts";
+import { untilValidatorReady, type LocalValidator } from "../../src/localnet/validators.ts";
 import { peerIdFromKey } from "../../src/network/transport.ts";
 import { requestHealth } from "../../src/node/admin/adminClient.ts";
 import { readKeys } from "../../src/node/setup/identity.ts";
@@ -227,7 +227,7 @@ async function measure(network: LocalNetwork, { name, attack, target, sink }: Ru
     // VIEW-2: after this timeout, the other validators skip its views.
     await sleep(systemClock, network.cluster.skipTimeoutMs);
   }
-  await Promise.all(present.map(untilReady));
+  await Promise.all(present.map(untilValidatorReady));
   const clients = await Promise.all(served.map((_, first) => network.client(first, { leases: [] })));
   const [attacker] = await start("attacker.ts");
   const faultsBefore = gatewayFaults(present);

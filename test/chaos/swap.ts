@@ -1,8 +1,8 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 
-import type { Service } from "../../src/localnet/opStack/service.ts";
 import type { Managed } from "../../src/localnet/processes.ts";
+import type { Service } from "../../src/localnet/service.ts";
 import { createTaker } from "../../src/localnet/swaps/demo.ts";
 import { openMarket, type Market } from "../../src/localnet/swaps/market.ts";
 import { quote, takerChain } from "../../src/localnet/swaps/trade.ts";

@@ -9,7 +9,7 @@ import { afterAll, describe, expect, it } from "vitest";
 
 import { developmentTokenAt, lightClientAt, stakeTableAt } from "../../src/l1/contracts.ts";
 import { readAddressBook } from "../../src/l1/deployment/addressBook.ts";
-import { openChain } from "../../src/localnet/network.ts";
+import { openChain } from "../../src/localnet/l1Node.ts";
 import type { StartOptions } from "../../src/localnet/options.ts";
 import { runLocalNetwork } from "../../src/localnet/run.ts";
 import { heightOf } from "../../src/localnet/scenario.ts";

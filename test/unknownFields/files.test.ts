@@ -15,7 +15,7 @@ import { createNativeBls } from "../../src/crypto/blsNative.ts";
 import { hashBytes, keccakHash } from "../../src/crypto/hash.ts";
 import { readAddressBook, readRemoteBook } from "../../src/l1/deployment/addressBook.ts";
 import { encodeEventFile, readEventFile } from "../../src/l1/follower/eventFile.ts";
-import { openChain } from "../../src/localnet/network.ts";
+import { openChain } from "../../src/localnet/l1Node.ts";
 import { SwapRecords } from "../../src/marketMaker/records.ts";
 import { parseRegistrationFile, signRegistration } from "../../src/node/setup/registration.ts";
 import { Checkpoints } from "../../src/opstack/chain/checkpoint.ts";

@@ -3,10 +3,10 @@ import { join } from "node:path";
 import type { Wallet } from "ethers";
 
 import type { Layout } from "../layout.ts";
+import type { Binaries } from "../options.ts";
 import type { Processes } from "../processes.ts";
-import type { Binaries } from "./binaries.ts";
+import { createService, type Service } from "../service.ts";
 import type { NodeSet } from "./nodeSet.ts";
-import { createService, type Service } from "./service.ts";
 
 export interface BatcherOptions {
   readonly processes: Processes;

@@ -1,14 +1,6 @@
 import { existsSync } from "node:fs";
 
-import { StartError } from "../options.ts";
-
-/** The paths of the OP Stack binaries, which are not available from any package registry. */
-export interface Binaries {
-  readonly opNode: string;
-  readonly opGeth: string;
-  /** Without op-batcher, the chain's blocks never reach L1. */
-  readonly opBatcher: string | undefined;
-}
+import { StartError, type Binaries } from "../options.ts";
 
 const SOURCES =
   "These programs are not in any package registry. Build them with Go from their public source: " +

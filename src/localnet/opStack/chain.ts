@@ -8,14 +8,13 @@ import type { Settings } from "../../opstack/chain/settings.ts";
 import { sleep, systemClock } from "../../runtime/clock.ts";
 import { keepState, startAnvil } from "../anvil.ts";
 import type { Layout } from "../layout.ts";
-import { StartError } from "../options.ts";
+import { StartError, type Binaries } from "../options.ts";
 import { freePorts } from "../ports.ts";
 import type { Processes } from "../processes.ts";
+import type { Service } from "../service.ts";
 import { createBatcher } from "./batcher.ts";
-import type { Binaries } from "./binaries.ts";
 import { genesisFile, rollupFile, type ChainSpec } from "./genesis.ts";
 import { createNodeSet, PORTS_PER_SET, type NodeSet, type SetOptions } from "./nodeSet.ts";
-import type { Service } from "./service.ts";
 import { createKey, createSidecar, firstSettings, publishSettings, type CremaSide, type Key } from "./sidecar.ts";
 
 /** The L1 for local OP Stack chains. Several chains can share it. */

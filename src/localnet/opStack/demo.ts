@@ -1,9 +1,9 @@
 import { NamespaceId } from "../../protocol/scalars.ts";
 import { systemClock } from "../../runtime/clock.ts";
 import type { LocalNetwork } from "../network.ts";
+import type { Binaries } from "../options.ts";
 import type { Processes } from "../processes.ts";
 import type { Progress } from "../progress.ts";
-import type { Binaries } from "./binaries.ts";
 import { startChain, startChainL1 } from "./chain.ts";
 import { openReader, type SeenBlock } from "./reader.ts";
 import { startTraffic } from "./traffic.ts";

@@ -10,10 +10,9 @@ import { createRpc, type Rpc } from "../../http/rpcClient.ts";
 import { messageOf } from "../../runtime/errors.ts";
 import { systemRandom } from "../../runtime/random.ts";
 import { writeSecret } from "../layout.ts";
-import { StartError } from "../options.ts";
+import { StartError, type Binaries } from "../options.ts";
 import type { Processes } from "../processes.ts";
-import type { Binaries } from "./binaries.ts";
-import { createService, type Service } from "./service.ts";
+import { createService, type Service } from "../service.ts";
 
 /** The ports that a set's services listen on. */
 export interface SetPorts {

@@ -2,6 +2,8 @@ import * as z from "zod";
 
 import type { Rpc } from "../../http/rpcClient.ts";
 import { systemClock } from "../../runtime/clock.ts";
+import { keepNewest } from "../../runtime/keepNewest.ts";
+import { Serial } from "../../runtime/serial.ts";
 
 /** The number of recent blocks that a reader keeps. */
 export const BLOCKS_MAX = 100_000;
@@ -41,7 +43,7 @@ export function openReader(
   const blocks = new Map<number, SeenBlock>();
   const replaced = new Set<number>();
   let newest: SeenBlock | undefined;
-  let reading = Promise.resolve();
+  const reading = new Serial();
   let isOpen = true;
   let socket: WebSocket;
 
@@ -63,10 +65,8 @@ export function openReader(
 
   function remember(block: SeenBlock): void {
     blocks.set(block.number, block);
-    const [oldest = 0] = blocks.keys();
-    if (blocks.size <= BLOCKS_MAX) return;
-    blocks.delete(oldest);
-    replaced.delete(oldest);
+    keepNewest(blocks, BLOCKS_MAX);
+    for (const number of replaced.keys()) if (!blocks.has(number)) replaced.delete(number);
   }
 
   function connect(): void {
@@ -78,7 +78,7 @@ export function openReader(
       const head = headSchema.safeParse(JSON.parse(String(data)));
       if (!head.success) return;
       const seenMs = systemClock.monotonicMs();
-      reading = reading.then(() => readTo(head.data.params.result.number, seenMs)).catch(() => undefined);
+      reading.run(() => readTo(head.data.params.result.number, seenMs)).catch(() => undefined);
     });
     socket.addEventListener("close", () => {
       if (isOpen) systemClock.setTimer(RECONNECT_MS, connect);

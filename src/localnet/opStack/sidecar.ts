@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { toHex } from "../../codec/hex.ts";
 import { signEd25519 } from "../../crypto/ed25519.ts";
 import { toHash, type Hash } from "../../crypto/hash.ts";
+import { urlBelow } from "../../http/httpAddress.ts";
 import * as Entry from "../../opstack/chain/entry.ts";
 import * as Settings from "../../opstack/chain/settings.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
@@ -13,10 +14,11 @@ import { submitterOf } from "../../sdk/transactions/lease.ts";
 import { writeSecret, type Layout } from "../layout.ts";
 import type { LocalLease } from "../leases.ts";
 import type { Processes } from "../processes.ts";
+import { respondsAt } from "../ready.ts";
+import { createService, type Service } from "../service.ts";
 import { ROOT } from "../tools.ts";
 import type { ChainSpec } from "./genesis.ts";
 import type { NodeSet } from "./nodeSet.ts";
-import { createService, type Service } from "./service.ts";
 
 /** The Crema network that confirms a chain's blocks. */
 export interface CremaSide {
@@ -97,7 +99,7 @@ export function createSidecar(set: NodeSet, options: SidecarOptions): Service {
         logFile: join(layout.logs, `${name}.sidecar.log`),
       };
     },
-    async () => (await fetch(`${set.sidecarUrl}/status`, { signal: AbortSignal.timeout(1_000) })).ok,
+    respondsAt(urlBelow(set.sidecarUrl, "/status")),
   );
 }
 

@@ -6,12 +6,12 @@ import type { Wallet } from "ethers";
 
 import { sleep, systemClock } from "../../runtime/clock.ts";
 import { writeSecret } from "../layout.ts";
-import { createService, type Service } from "../opStack/service.ts";
 import type { Processes } from "../processes.ts";
 import type { Progress } from "../progress.ts";
+import { createService, type Service } from "../service.ts";
 import { ROOT } from "../tools.ts";
-import type { Market } from "./market.ts";
 import type { LocalChain } from "./chain.ts";
+import type { Market } from "./market.ts";
 import type { TakerSettings } from "./taker.ts";
 import type { TradedChain } from "./trade.ts";
 

@@ -7,12 +7,14 @@ import { remoteLightClientAt } from "../../l1/contracts.ts";
 import { expectPresent } from "../../runtime/assert.ts";
 import { sleep, systemClock } from "../../runtime/clock.ts";
 import { CLIENT_AGE_MAX } from "../../sdk/swaps/contract.ts";
+import { openChain } from "../l1Node.ts";
 import { writeSecret, type Layout } from "../layout.ts";
-import { bringUp, openChain, type BringUp, type LocalNetwork } from "../network.ts";
-import { createService, type Service } from "../opStack/service.ts";
+import { bringUp, type BringUp, type LocalNetwork } from "../network.ts";
 import { StartError } from "../options.ts";
 import { freePorts } from "../ports.ts";
 import type { Processes } from "../processes.ts";
+import { respondsAt } from "../ready.ts";
+import { createService, type Service } from "../service.ts";
 import { ROOT } from "../tools.ts";
 import { createChain, type LocalChain } from "./chain.ts";
 
@@ -141,8 +143,7 @@ async function createMarketMaker(
       cwd: ROOT,
       logFile: join(logs, `${name}.log`),
     }),
-    async () =>
-      (await fetch(`http://127.0.0.1:${String(statusPort)}/readyz`, { signal: AbortSignal.timeout(1_000) })).ok,
+    respondsAt(`http://127.0.0.1:${statusPort}/readyz`),
   );
   return { service, url: `http://127.0.0.1:${String(httpPort)}`, address: account.address, configFile };
 }

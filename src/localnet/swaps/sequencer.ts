@@ -6,19 +6,24 @@
 import * as z from "zod";
 
 import { fromHex } from "../../codec/hex.ts";
+import { listen } from "../../http/listen.ts";
 import { callFor, createRpc, isRpcError, type Rpc } from "../../http/rpcClient.ts";
 import { CallError, SERVER_ERROR } from "../../http/rpcServer.ts";
 import type { BlockId } from "../../opstack/chain/entry.ts";
 import { hash } from "../../opstack/payload.ts";
 import { createProxyServer, PUBLIC_LIMITS } from "../../opstack/proxy/server.ts";
 import { createTagsHandler } from "../../opstack/tags/tagsHandler.ts";
-import { runUntilStopped } from "../../program/service.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
 import { sleep, systemClock } from "../../runtime/clock.ts";
+import { messageOf } from "../../runtime/errors.ts";
+import { retryUntilAborted } from "../../runtime/retry.ts";
+import { Serial } from "../../runtime/serial.ts";
 import { isAborted } from "../../runtime/timeLimit.ts";
 import { SdkError } from "../../sdk/errors.ts";
 import { clientFromNetworkFile, readNetworkFile } from "../../sdk/networkFile.ts";
 import { saveState } from "../anvil.ts";
+import { fixedPause } from "../retries.ts";
+import { runDemoProgram } from "./demoProgram.ts";
 import { showL1Block } from "./l1Block.ts";
 
 const settingsSchema = z.strictObject({
@@ -34,7 +39,6 @@ export type SequencerSettings = z.input<typeof settingsSchema>;
 
 const BLOCK_MS = 1_000;
 const RETRY_MS = 100;
-const ANYWAY = [() => undefined, () => undefined] as const;
 
 const blockSchema = z.object({ number: z.string().transform(BigInt), hash });
 
@@ -43,70 +47,66 @@ async function settledL1(l1: Rpc): Promise<string> {
   return (await callFor(l1, blockSchema, "eth_getBlockByNumber", ["finalized", false])).hash;
 }
 
-const settings = settingsSchema.parse(JSON.parse(process.argv[2] ?? ""));
+await runDemoProgram(
+  { name: "sequencer", logLevel: "info", schema: settingsSchema },
+  async (settings, logger, signal) => {
+    const { networkFile, chainId, nodeUrl, stateFile, port } = settings;
+    const [node, l1] = [createRpc({ url: nodeUrl }), createRpc({ url: readNetworkFile(networkFile).l1Url })];
+    const client = await clientFromNetworkFile(networkFile);
+    const namespace = NamespaceId(BigInt(chainId));
+    let shown: BlockId | undefined;
 
-await runUntilStopped("sequencer", "info", async (logger, signal) => {
-  const { networkFile, chainId, nodeUrl, stateFile, port } = settings;
-  const [node, l1] = [createRpc({ url: nodeUrl }), createRpc({ url: readNetworkFile(networkFile).l1Url })];
-  const client = await clientFromNetworkFile(networkFile);
-  const namespace = NamespaceId(BigInt(chainId));
-  let shown: BlockId | undefined;
-
-  /** Confirms the node's latest block. The block is saved first, because a confirmed block must survive a crash of the node. */
-  async function confirm(): Promise<void> {
-    if (stateFile !== null) await saveState(node, stateFile, signal);
-    const block = await callFor(node, blockSchema, "eth_getBlockByNumber", ["latest", false]);
-    await client.submit(namespace, fromHex(block.hash), { signal });
-    shown = block;
-  }
-
-  const reads = new Set<Promise<unknown>>();
-  let mining = Promise.resolve();
-
-  /** While it mines, the node serves the new state under the previous block number, so other requests have to wait. */
-  async function makeBlock(): Promise<void> {
-    await showL1Block(node, await settledL1(l1));
-    const mined = Promise.allSettled(reads).then(() => node.call("evm_mine", []));
-    mining = mined.then(...ANYWAY);
-    await mined;
-  }
-
-  async function forward(...request: Parameters<typeof node.forward>): Promise<string> {
-    await mining;
-    const answer = node.forward(...request);
-    reads.add(answer);
-    return answer.finally(() => reads.delete(answer));
-  }
-
-  async function attempt(work: () => Promise<void>): Promise<void> {
-    while (!isAborted(signal)) {
-      try {
-        await work();
-        return;
-      } catch (error) {
-        if (isAborted(signal)) return;
-        if (!isRpcError(error) && !(error instanceof SdkError)) throw error;
-        logger.warn("retrying", { reason: error.message });
-        await sleep(systemClock, RETRY_MS);
-      }
+    /** Confirms the node's latest block. The block is saved first, because a confirmed block must survive a crash of the node. */
+    async function confirm(): Promise<void> {
+      if (stateFile !== null) await saveState(node, stateFile, signal);
+      const block = await callFor(node, blockSchema, "eth_getBlockByNumber", ["latest", false]);
+      await client.submit(namespace, fromHex(block.hash), { signal });
+      shown = block;
     }
-  }
 
-  const confirmed = {
-    get: (): Promise<BlockId> =>
-      shown === undefined
-        ? Promise.reject(new CallError(SERVER_ERROR, "no block has been confirmed since startup"))
-        : Promise.resolve(shown),
-  };
-  const handler = createTagsHandler(confirmed, new Set(["latest", "safe", "finalized"]));
-  const server = createProxyServer({ node: { ...node, forward }, handler, logger }, PUBLIC_LIMITS);
-  await server.listen({ host: "127.0.0.1", port });
-  for (let dueMs = systemClock.monotonicMs(); !isAborted(signal);) {
-    await attempt(confirm);
-    // After a slow confirmation, keep the normal pace instead of catching up.
-    dueMs = Math.max(dueMs + BLOCK_MS, systemClock.monotonicMs());
-    await sleep(systemClock, dueMs - systemClock.monotonicMs());
-    await attempt(makeBlock);
-  }
-  await server.close();
-});
+    const reads = new Set<Promise<unknown>>();
+    const mining = new Serial();
+
+    /** While it mines, the node serves the new state under the previous block number, so other requests have to wait. */
+    async function makeBlock(): Promise<void> {
+      await showL1Block(node, await settledL1(l1));
+      await mining.run(async () => {
+        await Promise.allSettled(reads);
+        await node.call("evm_mine", []);
+      });
+    }
+
+    async function forward(...request: Parameters<typeof node.forward>): Promise<string> {
+      await mining.idle();
+      const answer = node.forward(...request);
+      reads.add(answer);
+      return answer.finally(() => reads.delete(answer));
+    }
+
+    const retries = {
+      clock: systemClock,
+      backoff: fixedPause(RETRY_MS),
+      signal,
+      isTransient: (error: unknown): boolean => isRpcError(error) || error instanceof SdkError,
+      onFailure: (error: unknown): void => logger.warn("retrying", { reason: messageOf(error) }),
+    };
+
+    const confirmed = {
+      get: (): Promise<BlockId> =>
+        shown === undefined
+          ? Promise.reject(new CallError(SERVER_ERROR, "no block has been confirmed since startup"))
+          : Promise.resolve(shown),
+    };
+    const handler = createTagsHandler(confirmed, new Set(["latest", "safe", "finalized"]));
+    const server = createProxyServer({ node: { ...node, forward }, handler, logger }, PUBLIC_LIMITS);
+    await listen(server, { what: "the sequencer", host: "127.0.0.1", port, settings: "port" });
+    for (let dueMs = systemClock.monotonicMs(); !isAborted(signal);) {
+      await retryUntilAborted(retries, confirm);
+      // After a slow confirmation, keep the normal pace instead of catching up.
+      dueMs = Math.max(dueMs + BLOCK_MS, systemClock.monotonicMs());
+      await sleep(systemClock, dueMs - systemClock.monotonicMs());
+      await retryUntilAborted(retries, makeBlock);
+    }
+    await server.close();
+  },
+);

@@ -7,7 +7,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { formatEther, parseEther, Wallet } from "ethers";
 import * as z from "zod";
 
-import { runUntilStopped } from "../../program/service.ts";
+import { print } from "../../program/terminal.ts";
 import { sleep, systemClock } from "../../runtime/clock.ts";
 import { messageOf } from "../../runtime/errors.ts";
 import { isAborted } from "../../runtime/timeLimit.ts";
@@ -16,6 +16,8 @@ import { swapId, type Swap } from "../../sdk/swaps/contract.ts";
 import { parseSwap, swapToJson } from "../../sdk/swaps/quote.ts";
 import { lockSwap } from "../../sdk/swaps/taker.ts";
 import { writeFileDurably } from "../../storage/durableFile.ts";
+import { readSecret } from "../layout.ts";
+import { runDemoProgram } from "./demoProgram.ts";
 import { finish, quote, takerChain, tradedChain, type Taker } from "./trade.ts";
 
 const settingsSchema = z.object({
@@ -36,79 +38,76 @@ const AMOUNT = parseEther("100");
 /** The taker stops trading while this many swaps are open. */
 const OPEN_MAX = 20;
 
-const settings = settingsSchema.parse(JSON.parse(process.argv[2] ?? ""));
-
-function say(text: string): void {
-  process.stdout.write(`${text}\n`);
-}
-
-await runUntilStopped("taker", "error", async (_logger, signal) => {
-  const { networkFile, marketMaker, keyFile, swapsFile, isTrading, restMs } = settings;
-  const account = new Wallet(readFileSync(keyFile, "utf8").trim());
-  const [first, second] = [takerChain(settings.chains[0], account), takerChain(settings.chains[1], account)];
-  const epochLength = BigInt(readNetworkFile(networkFile).epochLength);
-  const client = await clientFromNetworkFile(networkFile);
-  const warn = (reason: string): void => {
-    say(`The taker is retrying: ${reason}`);
-  };
-  const taker: Taker = { client, epochLength, marketMaker, warn };
-  const open = new Map<string, Swap>();
-
-  function save(): void {
-    writeFileDurably(swapsFile, `${JSON.stringify([...open.values()].map(swapToJson))}\n`);
-  }
-
-  /** Follows a swap until it is settled. `signedMs` is when the taker signed, and is unknown after a crash. */
-  async function follow(id: string, swap: Swap, signedMs?: number): Promise<void> {
-    const after = (): string =>
-      signedMs === undefined
-        ? ""
-        : ` ${String(Math.round(systemClock.monotonicMs() - signedMs))} ms after the signature`;
-    const chains = swap.legs[0].chainId === first.chainId ? ([first, second] as const) : ([second, first] as const);
-    const onDecided = (isPaid: boolean): void => {
-      say(
-        isPaid
-          ? `Swap ${id}: the secret is final${after()}, so both legs will be paid.`
-          : `Swap ${id}: the secret was not published in time, so the locked tokens will be refunded.`,
-      );
+await runDemoProgram(
+  { name: "taker", logLevel: "error", schema: settingsSchema },
+  async (settings, _logger, signal) => {
+    const { networkFile, marketMaker, keyFile, swapsFile, isTrading, restMs } = settings;
+    const account = new Wallet(readSecret(keyFile));
+    const [first, second] = [takerChain(settings.chains[0], account), takerChain(settings.chains[1], account)];
+    const epochLength = BigInt(readNetworkFile(networkFile).epochLength);
+    const client = await clientFromNetworkFile(networkFile);
+    const warn = (reason: string): void => {
+      print(`The taker is retrying: ${reason}`);
     };
-    await finish(taker, chains, swap, onDecided, signal);
-    say(`Swap ${id}: settled on both chains${after()}.`);
-    open.delete(swapId(swap));
-    save();
-  }
+    const taker: Taker = { client, epochLength, marketMaker, warn };
+    const open = new Map<string, Swap>();
 
-  async function trade([pays, gets]: Parameters<typeof quote>[1]): Promise<void> {
-    const swap = await quote(taker, [pays, gets], AMOUNT, signal);
-    const id = swapId(swap).slice(0, 8);
-    open.set(swapId(swap), swap);
-    save();
-    const [paid, got] = swap.legs.map(({ amount }) => formatEther(amount));
-    say(
-      `Swap ${id}: the market maker has locked ${String(got)} tokens on ${gets.name}; the taker locks ${String(paid)} on ${pays.name}.`,
-    );
-    const signedMs = systemClock.monotonicMs();
-    const following = follow(id, swap, signedMs);
-    following.catch(() => undefined);
-    await lockSwap(client, [pays, gets], swap, { signal });
-    await following;
-  }
+    function save(): void {
+      writeFileDurably(swapsFile, `${JSON.stringify([...open.values()].map(swapToJson))}\n`);
+    }
 
-  if (existsSync(swapsFile)) {
-    for (const saved of z.array(z.unknown()).parse(JSON.parse(readFileSync(swapsFile, "utf8")))) {
-      const swap = parseSwap(saved);
-      if (swap === undefined) throw new Error(`${swapsFile} contains an invalid swap`);
+    /** Follows a swap until it is settled. `signedMs` is when the taker signed, and is unknown after a crash. */
+    async function follow(id: string, swap: Swap, signedMs?: number): Promise<void> {
+      const after = (): string =>
+        signedMs === undefined
+          ? ""
+          : ` ${String(Math.round(systemClock.monotonicMs() - signedMs))} ms after the signature`;
+      const chains = swap.legs[0].chainId === first.chainId ? ([first, second] as const) : ([second, first] as const);
+      const onDecided = (isPaid: boolean): void => {
+        print(
+          isPaid
+            ? `Swap ${id}: the secret is final${after()}, so both legs will be paid.`
+            : `Swap ${id}: the secret was not published in time, so the locked tokens will be refunded.`,
+        );
+      };
+      await finish(taker, chains, swap, onDecided, signal);
+      print(`Swap ${id}: settled on both chains${after()}.`);
+      open.delete(swapId(swap));
+      save();
+    }
+
+    async function trade([pays, gets]: Parameters<typeof quote>[1]): Promise<void> {
+      const swap = await quote(taker, [pays, gets], AMOUNT, signal);
+      const id = swapId(swap).slice(0, 8);
       open.set(swapId(swap), swap);
-      say(`Swap ${swapId(swap).slice(0, 8)}: the taker has restarted and will settle it.`);
-      follow(swapId(swap).slice(0, 8), swap).catch(() => undefined);
+      save();
+      const [paid, got] = swap.legs.map(({ amount }) => formatEther(amount));
+      print(
+        `Swap ${id}: the market maker has locked ${String(got)} tokens on ${gets.name}; the taker locks ${String(paid)} on ${pays.name}.`,
+      );
+      const signedMs = systemClock.monotonicMs();
+      const following = follow(id, swap, signedMs);
+      following.catch(() => undefined);
+      await lockSwap(client, [pays, gets], swap, { signal });
+      await following;
     }
-  }
-  for (let number = 0; !isAborted(signal); number++) {
-    try {
-      if (isTrading && open.size < OPEN_MAX) await trade(number % 2 === 0 ? [first, second] : [second, first]);
-    } catch (error) {
-      if (!isAborted(signal)) say(`The swap failed: ${messageOf(error)}`);
+
+    if (existsSync(swapsFile)) {
+      for (const saved of z.array(z.unknown()).parse(JSON.parse(readFileSync(swapsFile, "utf8")))) {
+        const swap = parseSwap(saved);
+        if (swap === undefined) throw new Error(`${swapsFile} contains an invalid swap`);
+        open.set(swapId(swap), swap);
+        print(`Swap ${swapId(swap).slice(0, 8)}: the taker has restarted and will settle it.`);
+        follow(swapId(swap).slice(0, 8), swap).catch(() => undefined);
+      }
     }
-    await sleep(systemClock, restMs);
-  }
-});
+    for (let number = 0; !isAborted(signal); number++) {
+      try {
+        if (isTrading && open.size < OPEN_MAX) await trade(number % 2 === 0 ? [first, second] : [second, first]);
+      } catch (error) {
+        if (!isAborted(signal)) print(`The swap failed: ${messageOf(error)}`);
+      }
+      await sleep(systemClock, restMs);
+    }
+  },
+);

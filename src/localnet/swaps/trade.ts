@@ -1,6 +1,8 @@
 import * as z from "zod";
 
 import { sleep, systemClock } from "../../runtime/clock.ts";
+import { messageOf } from "../../runtime/errors.ts";
+import { retry } from "../../runtime/retry.ts";
 import type { Client } from "../../sdk/client.ts";
 import { SdkError } from "../../sdk/errors.ts";
 import { accountProvider } from "../../sdk/l1/accountProvider.ts";
@@ -9,6 +11,7 @@ import type { Eip1193Provider } from "../../sdk/l1/l1Provider.ts";
 import type { Swap, SwapChain } from "../../sdk/swaps/contract.ts";
 import { swapOutcome } from "../../sdk/swaps/outcome.ts";
 import { endSwap, legState, quoteSwap } from "../../sdk/swaps/taker.ts";
+import { fixedPause } from "../retries.ts";
 
 /** A taker's settings for one chain. */
 export const tradedChain = z.object({
@@ -110,14 +113,7 @@ async function countOf(provider: Eip1193Provider, account: string, tag: string):
 }
 
 /** Retries until `work` succeeds. Chains, nodes and the relayer can all be temporarily unavailable. */
-async function persist<T>({ warn }: Taker, work: () => Promise<T>, signal: AbortSignal): Promise<T> {
-  for (;;) {
-    try {
-      return await work();
-    } catch (error) {
-      signal.throwIfAborted();
-      warn(error instanceof Error ? error.message : String(error));
-      await sleep(systemClock, RETRY_MS, signal);
-    }
-  }
+function persist<T>({ warn }: Taker, work: () => Promise<T>, signal: AbortSignal): Promise<T> {
+  const onFailure = (error: unknown): void => warn(messageOf(error));
+  return retry({ clock: systemClock, backoff: fixedPause(RETRY_MS), signal, isTransient: () => true, onFailure }, work);
 }

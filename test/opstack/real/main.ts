@@ -1,7 +1,8 @@
 import { rmSync } from "node:fs";
 
 import { createLayout } from "../../../src/localnet/layout.ts";
-import { findBinaries, type Binaries } from "../../../src/localnet/opStack/binaries.ts";
+import { findBinaries } from "../../../src/localnet/opStack/binaries.ts";
+import type { Binaries } from "../../../src/localnet/options.ts";
 import { createProcesses } from "../../../src/localnet/processes.ts";
 import { whole } from "../../../src/program/options.ts";
 import { commandLine, list } from "../../support/commandLine.ts";

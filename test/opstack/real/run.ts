@@ -1,5 +1,5 @@
-import type { Binaries } from "../../../src/localnet/opStack/binaries.ts";
 import type { Layout } from "../../../src/localnet/layout.ts";
+import type { Binaries } from "../../../src/localnet/options.ts";
 import type { Processes } from "../../../src/localnet/processes.ts";
 import { createProgress } from "../../../src/localnet/progress.ts";
 import { confirmationMs, judge, longestGapMs, steadyOf, type Result, type Span, type Steady } from "./judgement.ts";

@@ -1,6 +1,5 @@
 import type { Wallet } from "ethers";
 
-import type { Binaries } from "../../../src/localnet/opStack/binaries.ts";
 import {
   startChain,
   startChainL1,
@@ -15,6 +14,7 @@ import { startTraffic, type Traffic } from "../../../src/localnet/opStack/traffi
 import type { Layout } from "../../../src/localnet/layout.ts";
 import { SHORT_EPOCH_BLOCKS } from "../../../src/localnet/localCluster.ts";
 import { bringUp, type LocalNetwork } from "../../../src/localnet/network.ts";
+import type { Binaries } from "../../../src/localnet/options.ts";
 import type { Processes } from "../../../src/localnet/processes.ts";
 import type { Progress } from "../../../src/localnet/progress.ts";
 import { toHash } from "../../../src/crypto/hash.ts";

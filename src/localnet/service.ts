@@ -1,6 +1,5 @@
-import { sleep, systemClock } from "../../runtime/clock.ts";
-import { StartError } from "../options.ts";
-import { describeExit, type Managed, type Processes, type ProcessSpec } from "../processes.ts";
+import type { Managed, Processes, ProcessSpec } from "./processes.ts";
+import { untilReady } from "./ready.ts";
 
 /** A process that can be killed and restarted with the same name and data. */
 export interface Service {
@@ -13,9 +12,6 @@ export interface Service {
   /** Sends SIGKILL if the process is running. */
   kill(): Promise<void>;
 }
-
-const READY_TIMEOUT_MS = 60_000;
-const POLL_MS = 100;
 
 /** `specOf` is called on every start, so it picks up changes. If `isReady` rejects, the service is not ready. */
 export function createService(
@@ -31,15 +27,8 @@ export function createService(
     process: () => running,
     isRunning,
     start: async () => {
-      const started = processes.start({ name, ...specOf() });
-      running = started;
-      const deadline = systemClock.monotonicMs() + READY_TIMEOUT_MS;
-      while (systemClock.monotonicMs() < deadline) {
-        if (started.exit() !== undefined) throw new StartError(describeExit(started));
-        if (await isReady().catch(() => false)) return;
-        await sleep(systemClock, POLL_MS);
-      }
-      throw new StartError(`${name} was not ready within ${READY_TIMEOUT_MS / 1_000} s; see ${started.spec.logFile}`);
+      running = processes.start({ name, ...specOf() });
+      await untilReady(running, isReady);
     },
     kill: async () => {
       if (isRunning()) await running?.kill();
