@@ -1,0 +1,79 @@
+import { join } from "node:path";
+
+import type { Health, NodeStatus } from "../../api/health.ts";
+import type { TlsTransport } from "../../network/tlsTransport.ts";
+import { mayPass } from "../../runtime/mayPass.ts";
+import { openAdminSocket, type AdminCommands } from "../admin/adminSocket.ts";
+import type { Core } from "../core/core.ts";
+import type { HealthWatch } from "../health/health.ts";
+import { storeSize } from "../metrics/storeSize.ts";
+import { BLOCKS_DIRECTORY, INDEX_FILE, JOURNAL_DIRECTORY, PAYLOADS_DIRECTORY } from "../setup/openStorage.ts";
+import { spawnGateway } from "../supervisor/gatewayChild.ts";
+import { GatewayProcess } from "../supervisor/gatewayProcess.ts";
+import { createNodeLink } from "../supervisor/nodeLink.ts";
+import type { Context } from "./context.ts";
+
+/** If the socket path is too long, the node logs a warning and runs without an admin socket. */
+export async function openAdmin(
+  context: Context,
+  core: Core,
+  transport: TlsTransport,
+  health: HealthWatch,
+  warnings: () => readonly string[],
+): Promise<void> {
+  const { config, ports, parts } = context;
+  const commands: AdminCommands = {
+    members: () => transport.peers().map(({ address, connected }) => ({ address, connected })),
+    warnings,
+    signResume: (request) => core.signResume(request),
+    health: () => {
+      const status = core.status();
+      return { height: status.height, ...health(status) };
+    },
+  };
+  try {
+    parts.add("admin socket", await openAdminSocket(config.dataDir, commands), (part) => part.close());
+  } catch (error) {
+    if (mayPass(error)) throw error;
+    ports.logger.warn("no admin socket: `crema resume` and `crema health` cannot reach this node", { error });
+  }
+}
+
+export function sizeOfStores({ config, ports }: Context): ReturnType<typeof storeSize> {
+  const directories = {
+    blocks: join(config.dataDir, BLOCKS_DIRECTORY),
+    payloads: join(config.dataDir, PAYLOADS_DIRECTORY),
+    journal: join(config.dataDir, JOURNAL_DIRECTORY),
+  };
+  return storeSize(directories, ports.clock);
+}
+
+export function createGateway(context: Context, core: Core, health: (status: NodeStatus) => Health): GatewayProcess {
+  const { config, cluster, ports, parts, registry } = context;
+  const node = createNodeLink(core, ports.clock, registry, health);
+  parts.add("link to the gateway", node, (part) => {
+    part.close();
+  });
+  const settings = {
+    config: cluster,
+    network: {
+      ...context.book,
+      epochLength: BigInt(cluster.epochLength),
+      ...(config.browserL1Url !== null && { l1Url: config.browserL1Url }),
+    },
+    payloadDirectory: join(config.dataDir, PAYLOADS_DIRECTORY),
+    indexFile: join(config.dataDir, INDEX_FILE),
+    host: config.apiHost,
+    port: config.apiPort,
+    proxies: config.apiProxies,
+    logLevel: config.logLevel,
+  };
+  const { clock, logger } = ports;
+  const gateway = new GatewayProcess(settings, {
+    clock,
+    logger,
+    node,
+    spawn: (host) => spawnGateway(host, cluster.limits.transactionBytesMax, ports),
+  });
+  return parts.add("gateway", gateway, (part) => part.close());
+}

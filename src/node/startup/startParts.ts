@@ -1,0 +1,98 @@
+import type { Health } from "../../api/health.ts";
+import { checkContracts } from "../../l1/deployment/contractCheck.ts";
+import * as Genesis from "../../protocol/Genesis.ts";
+import { every } from "../../runtime/every.ts";
+import { aborted } from "../../runtime/timeLimit.ts";
+import { ClockWatch } from "../health/clockWatch.ts";
+import { watchHealth, type HealthWatch } from "../health/health.ts";
+import { isBroken } from "../health/problems.ts";
+import { registerNodeMetrics } from "../metrics/nodeMetrics.ts";
+import { openBls } from "../setup/openBls.ts";
+import { openJournal } from "../setup/openStorage.ts";
+import { openSources, openTransport } from "./connections.ts";
+import type { Context, Role } from "./context.ts";
+import { openFollower, openL1 } from "./ethereum.ts";
+import { openCore } from "./openCore.ts";
+import { openOwn } from "./ownValidator.ts";
+import { createGateway, openAdmin, sizeOfStores } from "./services.ts";
+
+/** Where a started node can be reached. */
+export interface Started {
+  readonly role: Role;
+  /** Base address of the HTTP API. */
+  readonly api: string;
+  /** Multiaddr of the validator network. */
+  readonly network: string | null;
+  readonly genesis: string;
+  /** The codes of the problems that the node has at this point. `crema health` explains them. */
+  readonly problems?: string;
+}
+
+/** How often the node checks its own health. */
+const HEALTH_MS = 1_000;
+
+/** Opens the parts of a node, each after those that it uses, and starts them. */
+export async function startParts(context: Context): Promise<Started> {
+  const { role, ports, cluster, parts } = context;
+  const genesis = Genesis.hash(cluster);
+  const bls = await openBls();
+  const client = parts.add("L1 client", openL1(context), (part) => {
+    part.close();
+  });
+  await checkContracts(client, context.book, cluster, ports.logger);
+  const follower = parts.add("L1 follower", openFollower(context, client), (part) => part.stop());
+  const own = role === "validator" ? await openOwn(context, bls, follower) : undefined;
+  const journal = parts.add("journal", await openJournal(context.config.dataDir, ports.logger), (part) => part.close());
+  const transport = await openTransport(context, own?.transportSeed);
+  const { clock, logger } = ports;
+  const clockWatch = new ClockWatch(clock, cluster);
+  const sources = openSources(context);
+  const core = await openCore(context, {
+    bls,
+    follower,
+    transport,
+    journal,
+    clockWatch,
+    sources,
+    ...(own && { keys: own.keys }),
+  });
+  const gateway = createGateway(context, core, (status) => health(status));
+  const health: HealthWatch = watchHealth({
+    core,
+    l1: follower,
+    clock,
+    logger,
+    own,
+    clockErrorMs: () => clockWatch.errorMs(),
+    peers: () => transport.peers(),
+    sources: () => sources.states(),
+    gateway: () => gateway.finding(),
+  });
+  follower.start();
+  await core.start();
+  // Another node would vote no better because its gateway works, so the signer is not told about that.
+  own?.watch(() => health().problems.every(({ code }) => code === "gateway"));
+  let hasStarted = false;
+  const checkHealth = (): Health => {
+    const found = health();
+    if (hasStarted && !isBroken(found)) context.onWorking();
+    return found;
+  };
+  // The health is tracked and logged even if nobody asks for it.
+  parts.add(
+    "health checks",
+    every(clock, HEALTH_MS, () => void checkHealth()),
+    (cancel) => {
+      cancel();
+    },
+  );
+  await openAdmin(context, core, transport, health, () => [...health.warnings(), ...gateway.warnings()]);
+  registerNodeMetrics(context.registry, { core, l1: follower, health, clock, storeBytes: sizeOfStores(context) });
+  // A gateway that never starts must not hold up a restart.
+  const api = await Promise.race([gateway.start(), aborted(context.restarting)]);
+  hasStarted = api !== undefined;
+  const problems = checkHealth()
+    .problems.map(({ code }) => code)
+    .join(", ");
+  return { role, api: api ?? "", network: transport.address, genesis, ...(problems !== "" && { problems }) };
+}
