@@ -4,6 +4,7 @@ import type { Certificate } from "../../protocol/Certificate.ts";
 import type * as Header from "../../protocol/Header.ts";
 import { View } from "../../protocol/scalars.ts";
 import * as Vote from "../../protocol/Vote.ts";
+import { assert } from "../../runtime/assert.ts";
 import type { CancelTimer, Clock } from "../../runtime/clock.ts";
 import type { Driver } from "../driver.ts";
 import type { Members } from "../members.ts";
@@ -77,7 +78,10 @@ export class Certificates {
     this.#cancel?.();
     this.#cancel = undefined;
     if (this.#finalization !== undefined) this.#send(this.#finalization);
-    for (const outgoing of this.#notarizations.values()) this.#send(outgoing);
+    for (const [view, outgoing] of this.#notarizations) {
+      assert(view > (this.#finalization?.certificate.vote.view ?? 0n), "a finalization replaces older notarizations");
+      this.#send(outgoing);
+    }
     this.#finalization = undefined;
     this.#notarizations.clear();
   }

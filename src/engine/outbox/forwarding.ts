@@ -3,6 +3,7 @@ import { TRANSACTIONS_BYTES_MAX, TRANSACTIONS_MAX } from "../../mesh/message.ts"
 import type { Mesh } from "../../mesh/mesh.ts";
 import type { PeerId } from "../../network/transport.ts";
 import * as Transaction from "../../protocol/Transaction.ts";
+import { assert } from "../../runtime/assert.ts";
 import type { Clock } from "../../runtime/clock.ts";
 
 /** How many leaders get a transaction at once. */
@@ -132,6 +133,7 @@ export class Forwarding {
 
   /** Transactions from one turn of the event loop are sent in one message. */
   #enqueue(seat: number, transaction: Transaction.Transaction): void {
+    assert(this.#schedule !== undefined, "there are no leaders between epochs");
     if (this.#outgoing.size === 0) {
       queueMicrotask(() => {
         this.#flush();

@@ -5,6 +5,7 @@ import type { Body } from "../../mesh/message.ts";
 import type { Mesh } from "../../mesh/mesh.ts";
 import * as Header from "../../protocol/Header.ts";
 import * as Vote from "../../protocol/Vote.ts";
+import { assert } from "../../runtime/assert.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import { keepNewest } from "../../runtime/keepNewest.ts";
 import type { Logger } from "../../runtime/logger.ts";
@@ -56,6 +57,7 @@ export class Votes {
   /** Like `sign`, but sends the vote as part of the proposal. */
   propose(output: Propose): void {
     const { epoch, view, header } = output;
+    assert(header.viewNumber <= view, "a block is proposed in its own view, or again in a later one");
     this.#afterSigning(Vote.notarize(epoch, view, Header.hash(header)), async (signed) => {
       await this.#ports.payloads.restore(header, view);
       if (this.#ports.driver.isRunning()) this.#broadcastProposal(output, signed);
@@ -70,6 +72,7 @@ export class Votes {
   #afterSigning(vote: Vote.Vote, send: (signed: Vote.SignedVote) => void | Promise<void>): void {
     const key = Vote.key(vote);
     const { signer, voteLog, members, logger, driver } = this.#ports;
+    assert(vote.epoch === members.epoch, "a member signs only in the epoch of its seat");
     if (this.#signing.has(key) || this.#signing.size >= SIGNING_MAX) return;
     this.#signing.add(key);
     // Start the sync now, outside the signing queue. It only has to cover the records logged up to this vote.
