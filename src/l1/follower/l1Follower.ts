@@ -94,7 +94,7 @@ export class L1Follower implements L1View {
 
   lightClient(): LightClientState {
     const { lightClient } = this.#state;
-    // ETH-14: a node must not vote until it has read L1.
+    // ETH-14: the node then votes on the state that it has stored, if any.
     if (lightClient === undefined) return "unknown";
     if (lightClient.isFrozen) return "frozen";
     const { committee } = lightClient;

@@ -10,7 +10,7 @@ export interface Anchor {
   readonly hash: Hash;
 }
 
-/** `unknown` means that L1 has not been read yet, and must be treated as the worst case (ETH-14). */
+/** `unknown` means that L1 has not been read yet, and never counts as live by itself (ETH-14). */
 export type LightClientState = "live" | "expired" | "frozen" | "unknown";
 
 /** The latest checkpoint of the light client on L1. */
