@@ -9,7 +9,7 @@ import * as Transaction from "../protocol/Transaction.ts";
 import type { Supervisor } from "../runtime/supervisor.ts";
 import { timeLimit } from "../runtime/timeLimit.ts";
 import type { Payloads } from "../sync/payloads.ts";
-import { isCrowded } from "./building/blockBudget.ts";
+import { isCrowded } from "./blockBudget.ts";
 import type { Environment } from "./environment.ts";
 import type { Pool } from "./pool.ts";
 

@@ -3,8 +3,8 @@ import { LeaseBook } from "../mempool/leases.ts";
 import * as Mempool from "../mempool/mempool.ts";
 import type { Mesh } from "../mesh/mesh.ts";
 import * as Genesis from "../protocol/Genesis.ts";
-import { BlockBudget } from "./building/blockBudget.ts";
-import { limitsFor } from "./building/buildBlock.ts";
+import { BlockBudget } from "./blockBudget.ts";
+import { limitsFor } from "./blockSpace.ts";
 import type { Environment } from "./environment.ts";
 import { Forwarding } from "./outbox/forwarding.ts";
 

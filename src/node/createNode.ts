@@ -54,7 +54,7 @@ export function createNode(config: NodeConfig, role: Role, ports: NodePorts): No
       restarting: restarting.signal,
       onWorking: () => working.resolve(undefined),
     });
-    starting = started.catch(() => undefined);
+    starting = started;
     return started;
   };
   /** Closes every part, runs `change`, and starts all parts again. */
@@ -62,7 +62,7 @@ export function createNode(config: NodeConfig, role: Role, ports: NodePorts): No
     const work = async (): Promise<void> => {
       restarting.abort();
       // A part that is still being opened cannot be closed.
-      await starting;
+      await Promise.allSettled([starting]);
       await parts.close();
       await change();
       ports.logger.warn("restarted", { ...(await begin()) });

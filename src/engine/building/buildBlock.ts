@@ -3,30 +3,17 @@ import { disperse, type Dispersal } from "../../dispersal/dispersal.ts";
 import type { L1View } from "../../l1/follower/l1View.ts";
 import * as Mempool from "../../mempool/mempool.ts";
 import { withHashes, type OpenedPayload } from "../../mempool/openPayload.ts";
-import type { BlockLimits, ClusterConfig } from "../../protocol/ClusterConfig.ts";
+import type { ClusterConfig } from "../../protocol/ClusterConfig.ts";
 import * as Epochs from "../../protocol/Epochs.ts";
-import * as HandoverIndex from "../../protocol/HandoverIndex.ts";
 import type * as Header from "../../protocol/Header.ts";
 import { hash as headerHash } from "../../protocol/Header.ts";
 import * as NamespaceTable from "../../protocol/NamespaceTable.ts";
 import * as Payload from "../../protocol/Payload.ts";
 import { CommitteeId, FIRST_EPOCH, GENESIS_HEIGHT, Height, NO_COMMITTEE, type View } from "../../protocol/scalars.ts";
 import type { Clock } from "../../runtime/clock.ts";
+import type { BlockBudget } from "../blockBudget.ts";
+import { BYTES_PER_NAMESPACE, BYTES_PER_TRANSACTION, ROOM_RESERVED_BYTES } from "../blockSpace.ts";
 import type { Members } from "../members.ts";
-import type { BlockBudget } from "./blockBudget.ts";
-
-/** `Payload.encode` adds these bytes for each namespace and for each transaction. */
-const BYTES_PER_NAMESPACE = 8 + 4;
-const BYTES_PER_TRANSACTION = 4;
-/** Every block reserves room for a handover index, so any transaction that fits in a block also fits in a handover. */
-const ROOM_RESERVED_BYTES = 4 + BYTES_PER_NAMESPACE + BYTES_PER_TRANSACTION + HandoverIndex.ENVELOPE_BYTES;
-
-/** MEM-3: the pool rejects transactions that are too large for a block. */
-export function limitsFor(limits: Mempool.Limits, block: BlockLimits): Mempool.Limits {
-  const room = block.payloadBytesMax - ROOM_RESERVED_BYTES - BYTES_PER_NAMESPACE - BYTES_PER_TRANSACTION;
-  const maxTransactionBytes = Math.min(limits.maxTransactionBytes, block.transactionBytesMax, room);
-  return { ...limits, maxTransactionBytes };
-}
 
 export interface BuildRequest {
   readonly view: View;

@@ -13,11 +13,11 @@ import * as Payload from "../../protocol/Payload.ts";
 import type { View } from "../../protocol/scalars.ts";
 import * as Transaction from "../../protocol/Transaction.ts";
 import type { CancelTimer, Clock } from "../../runtime/clock.ts";
+import type { BlockBudget } from "../blockBudget.ts";
 import type { Driver } from "../driver.ts";
 import type { Indexer } from "../indexer.ts";
 import type { Members } from "../members.ts";
 import type { PayloadKeeper } from "../payloads.ts";
-import type { BlockBudget } from "./blockBudget.ts";
 import { buildBlock, chooseTransactions } from "./buildBlock.ts";
 
 /** LOAD-3: the minimum interval between blocks, unless the next block is full. */

@@ -1,5 +1,5 @@
 import type { SubmitOutcome } from "../../api/submission.ts";
-import type { BlockBudget } from "../../engine/building/blockBudget.ts";
+import type { BlockBudget } from "../../engine/blockBudget.ts";
 import type { Bandwidth } from "../../mempool/bandwidth.ts";
 import type { LeaseBook } from "../../mempool/leases.ts";
 import * as Mempool from "../../mempool/mempool.ts";

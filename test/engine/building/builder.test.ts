@@ -4,7 +4,7 @@ import { createContext } from "../../../src/consensus/context.ts";
 import type { Event } from "../../../src/consensus/input.ts";
 import type { Finalized } from "../../../src/consensus/output.ts";
 import { initial } from "../../../src/consensus/state.ts";
-import { BlockBudget } from "../../../src/engine/building/blockBudget.ts";
+import { BlockBudget } from "../../../src/engine/blockBudget.ts";
 import { BLOCK_INTERVAL_MS, Builder } from "../../../src/engine/building/builder.ts";
 import { LeaseBook } from "../../../src/mempool/leases.ts";
 import * as Mempool from "../../../src/mempool/mempool.ts";

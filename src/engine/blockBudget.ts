@@ -1,7 +1,7 @@
-import type { BlockLimits } from "../../protocol/ClusterConfig.ts";
-import { LISTED_MAX } from "../../protocol/HandoverIndex.ts";
-import type { Clock } from "../../runtime/clock.ts";
-import type { OpenedPayload } from "../../mempool/openPayload.ts";
+import type { OpenedPayload } from "../mempool/openPayload.ts";
+import type { BlockLimits } from "../protocol/ClusterConfig.ts";
+import { LISTED_MAX } from "../protocol/HandoverIndex.ts";
+import type { Clock } from "../runtime/clock.ts";
 
 /** A leader's initial budget. */
 export const FIRST_BYTES = 512 * 1024;

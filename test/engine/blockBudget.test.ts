@@ -1,13 +1,7 @@
 import { describe, expect, it } from "vitest";
 
-import {
-  BEST_TIME_MS,
-  BlockBudget,
-  FAST_MS,
-  FIRST_BYTES,
-  BUDGET_BYTES_MIN,
-} from "../../../src/engine/building/blockBudget.ts";
-import { manualClock } from "../../support/manualClock.ts";
+import { BEST_TIME_MS, BlockBudget, FAST_MS, FIRST_BYTES, BUDGET_BYTES_MIN } from "../../src/engine/blockBudget.ts";
+import { manualClock } from "../support/manualClock.ts";
 
 const MAX = 4 * 1024 * 1024;
 
