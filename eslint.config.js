@@ -1,5 +1,7 @@
 import tseslint from "typescript-eslint";
 
+import { BAN_CONFIGS, BRANDING, OUTERMOST, PURE, sourcesIn } from "./scripts/lint/config.ts";
+
 export default tseslint.config(
   {
     ignores: [
@@ -39,27 +41,25 @@ export default tseslint.config(
       "prefer-const": "error",
     },
   },
+  ...BAN_CONFIGS,
   {
-    files: ["src/**/*.ts", "relayer/**/*.ts"],
-    ignores: ["src/codec/**", "src/protocol/scalars.ts", "src/protocol/Verified.ts", "src/crypto/hash.ts"],
+    files: sourcesIn(["src", "relayer"]),
+    ignores: sourcesIn(BRANDING),
     rules: { "@typescript-eslint/consistent-type-assertions": ["error", { assertionStyle: "never" }] },
   },
   {
-    // Time, randomness and settings are injected, so that tests can replace them.
-    files: ["src/**/*.ts", "relayer/**/*.ts"],
-    ignores: ["src/{runtime,cli,localnet}/**", "relayer/program.ts"],
+    files: sourcesIn(["src", "relayer"]),
+    ignores: sourcesIn(OUTERMOST),
     rules: {
-      "no-restricted-globals": ["error", "setTimeout", "setInterval"],
       "no-restricted-properties": [
         "error",
-        { object: "Date", property: "now", message: "Take the time from a Clock." },
         { object: "Math", property: "random", message: "Take randomness from a Random." },
         { object: "process", property: "env", message: "Read settings through a config table." },
       ],
     },
   },
   {
-    files: ["src/{consensus,dispersal,mempool,lightclient,rollup,protocol,codec}/**/*.ts"],
+    files: sourcesIn(PURE),
     rules: {
       "no-restricted-globals": ["error", "Date", "setTimeout", "setInterval", "fetch", "performance", "crypto"],
     },
