@@ -1,6 +1,6 @@
 import type { FastifyInstance } from "fastify";
 
-import { addHealthRoutes, type HealthReports } from "../../src/http/healthRoutes.ts";
+import { HealthAnswers, type HealthReports } from "../../src/http/health.ts";
 import { listen } from "../../src/http/listen.ts";
 import { limitRate } from "../../src/http/rateLimit.ts";
 import { createServer } from "../../src/http/server.ts";
@@ -61,7 +61,11 @@ export async function startHttp(options: HttpOptions): Promise<HttpServer> {
     framework: { rewriteUrl: ({ url = "/" }) => withoutPrefix(url, prefix) },
   });
   await limitRate(app, { requestsMax: REQUESTS_PER_MINUTE_MAX, windowMs: 60_000 });
-  addHealthRoutes(app, healthReports(options));
+  const health = new HealthAnswers(healthReports(options));
+  app.get("/healthz", (_request, reply) => health.liveness(reply));
+  app.get("/readyz", (_request, reply) => health.readiness(reply));
+  app.get("/metrics", (_request, reply) => health.metrics(reply));
+  app.get("/status", () => health.status());
   addAdministration(app, options);
   if (options.dashboard !== undefined) {
     // The dashboard is large, so it is only loaded if needed.

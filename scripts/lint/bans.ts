@@ -37,10 +37,7 @@ export const BANS: Readonly<Record<string, Ban>> = {
     except: ["src/program/signals.ts"],
   },
   arguments: {
-    selectors: [
-      "CallExpression[callee.property.name='parseAsync']",
-      valueImport("node:util", "parseArgs"),
-    ],
+    selectors: ["CallExpression[callee.property.name='parseAsync']", valueImport("node:util", "parseArgs")],
     message: "Start a program with runProgram from src/program/runProgram.ts.",
     except: ["src/program/runProgram.ts"],
   },
@@ -67,9 +64,11 @@ export const BANS: Readonly<Record<string, Ban>> = {
     except: ["src/http/server.ts"],
   },
   "health-routes": {
-    selectors: ["CallExpression[callee.property.name='get'][arguments.length>1] > Literal[value=/^.(healthz|readyz|metrics)$/]"],
-    message: "Use addHealthRoutes from src/http/healthRoutes.ts.",
-    except: ["src/http/healthRoutes.ts"],
+    selectors: [
+      "CallExpression[callee.property.name='get'][arguments.0.value=/^.(healthz|readyz|metrics)$/] > :function:not([body.callee.object.name='health'])",
+    ],
+    message: "Answer with HealthAnswers from src/http/health.ts.",
+    except: [],
   },
   "json-rpc": {
     selectors: [
@@ -121,7 +120,11 @@ export const BANS: Readonly<Record<string, Ban>> = {
     except: ["src/runtime/clock.ts", "src/runtime/lineOutput.ts"],
   },
   time: {
-    selectors: [call("Date", "now"), call("performance", "now"), "NewExpression[callee.name='Date'][arguments.length=0]"],
+    selectors: [
+      call("Date", "now"),
+      call("performance", "now"),
+      "NewExpression[callee.name='Date'][arguments.length=0]",
+    ],
     message: "Take the time from a Clock, in src/runtime/clock.ts.",
     except: ["src/runtime"],
   },

@@ -6,7 +6,15 @@ import { BANS, type Ban } from "./bans.ts";
 export const PRODUCTION = ["src", "relayer", "deploy", "page"];
 
 /** These folders decide and never act, so they cannot read a clock or the network. */
-export const PURE = ["src/consensus", "src/dispersal", "src/mempool", "src/lightclient", "src/rollup", "src/protocol", "src/codec"];
+export const PURE = [
+  "src/consensus",
+  "src/dispersal",
+  "src/mempool",
+  "src/lightclient",
+  "src/rollup",
+  "src/protocol",
+  "src/codec",
+];
 
 /** Only these may use `as`, to make branded types. */
 export const BRANDING = ["src/codec", "src/protocol/scalars.ts", "src/protocol/Verified.ts", "src/crypto/hash.ts"];

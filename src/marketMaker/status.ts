@@ -1,7 +1,7 @@
 import { formatEther, formatUnits } from "ethers";
 import type { FastifyInstance } from "fastify";
 
-import { addHealthRoutes, reportsFromStatus } from "../http/healthRoutes.ts";
+import { HealthAnswers, reportsFromStatus } from "../http/health.ts";
 import { createServer } from "../http/server.ts";
 import type { PairConfig } from "./config.ts";
 import type { EscrowChain } from "./escrowChain.ts";
@@ -46,7 +46,11 @@ export function createStatusServer(ports: StatusPorts): FastifyInstance {
       };
     },
   });
-  addHealthRoutes(app, reports);
+  const health = new HealthAnswers(reports);
+  app.get("/healthz", (_request, reply) => health.liveness(reply));
+  app.get("/readyz", (_request, reply) => health.readiness(reply));
+  app.get("/metrics", (_request, reply) => health.metrics(reply));
+  app.get("/status", () => health.status());
   return app;
 }
 

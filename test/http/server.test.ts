@@ -5,9 +5,10 @@ import { Gauge, Registry } from "@prometheus-io/client";
 import type { FastifyInstance } from "fastify";
 import { describe, expect, it, onTestFinished } from "vitest";
 
-import { addHealthRoutes, reportsFromStatus, type HealthReports } from "../../src/http/healthRoutes.ts";
+import { reportsFromStatus, type HealthReports } from "../../src/http/health.ts";
 import { limitRate } from "../../src/http/rateLimit.ts";
 import { BODY_BYTES_MAX, createServer, HEADER_BYTES_MAX, type ServerOptions } from "../../src/http/server.ts";
+import { addHealthRoutes } from "../../src/opstack/healthRoutes.ts";
 
 function serverWith(options: ServerOptions): FastifyInstance {
   const app = createServer(options);
@@ -99,17 +100,6 @@ describe("the health routes", () => {
     expect(await get(app, "/metrics")).toEqual([200, "up 1\n"]);
     expect((await app.inject("/metrics")).headers["content-type"]).toBe(new Registry().contentType);
     expect((await app.inject("/status")).statusCode).toBe(404);
-  });
-
-  it.each([
-    [true, [200, 429]],
-    [false, [429, 429]],
-  ])("exempt the probes from the rate limit only on request (%s)", async (areProbesUnlimited, expected) => {
-    const app = serverWith({ exposure: "public" });
-    await limitRate(app, { requestsMax: 1, windowMs: 60_000 });
-    addHealthRoutes(app, { ...reports, areProbesUnlimited });
-    await app.inject("/metrics");
-    expect([(await app.inject("/healthz")).statusCode, (await app.inject("/metrics")).statusCode]).toEqual(expected);
   });
 
   it("can repeat a status, which also updates the metrics", async () => {

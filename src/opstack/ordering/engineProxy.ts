@@ -1,9 +1,9 @@
 import type { FastifyInstance } from "fastify";
 
 import { isAuthorized } from "../../http/engineToken.ts";
-import type { Handler } from "../../http/rpcServer.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import { createProxyServer, type ServerLimits } from "../proxy/server.ts";
+import type { Handler } from "../rpcServer.ts";
 import { BlockBuilder, type BlockBuilderPorts } from "./blockBuilder.ts";
 
 export interface EngineProxyPorts extends BlockBuilderPorts {

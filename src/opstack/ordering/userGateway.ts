@@ -5,14 +5,6 @@ import { quantity64 } from "../../codec/schemas.ts";
 import type { Hash } from "../../crypto/hash.ts";
 import { callFor, RpcRefusedError, type RpcClient } from "../../http/rpcClient.ts";
 import type { Call } from "../../http/rpcEndpoint.ts";
-import {
-  CallError,
-  INVALID_PARAMS,
-  METHOD_NOT_FOUND,
-  SERVER_ERROR,
-  type Answer,
-  type Handler,
-} from "../../http/rpcServer.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import type { Logger } from "../../runtime/logger.ts";
@@ -21,6 +13,7 @@ import { SdkError } from "../../sdk/errors.ts";
 import type { Queued } from "../../sdk/transactions/submit.ts";
 import { hex } from "../payload.ts";
 import { isPublic } from "../proxy/publicMethods.ts";
+import { CallError, INVALID_PARAMS, METHOD_NOT_FOUND, SERVER_ERROR, type Answer, type Handler } from "../rpcServer.ts";
 import { gasShare } from "./order.ts";
 import { readUserTransaction, repeated, type UserTransaction } from "./userTransaction.ts";
 

@@ -1,6 +1,6 @@
 import { Gauge, Registry } from "@prometheus-io/client";
 
-import type { HealthReports } from "../../http/healthRoutes.ts";
+import type { HealthReports } from "../../http/health.ts";
 import { describeProblems } from "../../program/problems.ts";
 
 /**

@@ -1,8 +1,8 @@
 import type { FastifyInstance } from "fastify";
 
 import { allowCrossOrigin } from "../../http/crossOrigin.ts";
-import { addRpcRoute, type RpcLimits, type RpcService } from "../../http/rpcServer.ts";
 import { createServer } from "../../http/server.ts";
+import { addRpcRoute, type RpcLimits, type RpcService } from "../rpcServer.ts";
 
 export interface ServerLimits extends RpcLimits {
   readonly bodyBytesMax: number;

@@ -1,7 +1,12 @@
 import type { FastifyInstance } from "fastify";
 
-import { addHealthRoutes, reportsFromStatus } from "../../http/healthRoutes.ts";
+import { reportsFromStatus } from "../../http/health.ts";
 import type { Call } from "../../http/rpcEndpoint.ts";
+import { createServer } from "../../http/server.ts";
+import { messageOf } from "../../runtime/errors.ts";
+import type { Logger } from "../../runtime/logger.ts";
+import { addHealthRoutes } from "../healthRoutes.ts";
+import { PAYLOAD_JSON_BYTES_MAX, parsePayload } from "../payload.ts";
 import {
   addRpcRoute,
   CallError,
@@ -10,11 +15,7 @@ import {
   SERVER_ERROR,
   type Answer,
   type RpcLimits,
-} from "../../http/rpcServer.ts";
-import { createServer } from "../../http/server.ts";
-import { messageOf } from "../../runtime/errors.ts";
-import type { Logger } from "../../runtime/logger.ts";
-import { PAYLOAD_JSON_BYTES_MAX, parsePayload } from "../payload.ts";
+} from "../rpcServer.ts";
 import type { Metrics } from "./metrics.ts";
 import { NotConfirmedError, type Sidecar } from "./sidecar.ts";
 import type { Status } from "./status.ts";

@@ -1,11 +1,11 @@
 import * as z from "zod";
 
 import { callFor, type Rpc } from "../../http/rpcClient.ts";
-import { CallError, SERVER_ERROR } from "../../http/rpcServer.ts";
 import { GRACE_MS, type Problems } from "../../program/problems.ts";
 import type { Clock } from "../../runtime/clock.ts";
 import type { BlockId } from "../chain/entry.ts";
 import { hash } from "../payload.ts";
+import { CallError, SERVER_ERROR } from "../rpcServer.ts";
 import { readSidecarStatus } from "../statusDocument.ts";
 
 export interface ConfirmedBlockPorts {

@@ -1,4 +1,3 @@
-import { addHealthRoutes } from "../../http/healthRoutes.ts";
 import { listen } from "../../http/listen.ts";
 import { createRpc } from "../../http/rpcClient.ts";
 import { Problems } from "../../program/problems.ts";
@@ -6,6 +5,7 @@ import { systemClock } from "../../runtime/clock.ts";
 import type { Logger } from "../../runtime/logger.ts";
 import { aborted } from "../../runtime/timeLimit.ts";
 import { withoutRepeats } from "../../runtime/withoutRepeats.ts";
+import { addHealthRoutes } from "../healthRoutes.ts";
 import { publicHealth } from "../proxy/health.ts";
 import { createProxyServer, PUBLIC_LIMITS } from "../proxy/server.ts";
 import type { TagsConfig } from "./config.ts";

@@ -1,5 +1,5 @@
-import { CallError, METHOD_NOT_FOUND, type Handler } from "../../http/rpcServer.ts";
 import { isPublic } from "../proxy/publicMethods.ts";
+import { CallError, METHOD_NOT_FOUND, type Handler } from "../rpcServer.ts";
 import { usesTags, withoutTags, type BlockTag } from "./blockTags.ts";
 import type { ConfirmedBlock } from "./confirmedBlock.ts";
 

@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 
 import { API_VERSION, openApiDocument } from "../../../src/gateway/http/routes/openApi.ts";
+import { OTHER_ROUTES } from "../../../src/gateway/http/routes/otherRoutes.ts";
 import { routes } from "../../../src/gateway/http/routes/table.ts";
 
 it("the OpenAPI document matches its snapshot", async () => {
@@ -13,6 +14,6 @@ it("describes every route, with its parameters and no empty schemas", () => {
   const operations = Object.values(paths ?? {}).flatMap((path) =>
     Object.values(path).map(({ operationId }) => operationId),
   );
-  expect(operations.sort()).toEqual([...Object.keys(routes), "stream"].sort());
+  expect(operations.sort()).toEqual([...Object.keys(routes), "stream", ...OTHER_ROUTES.map(({ name }) => name)].sort());
   expect(JSON.stringify(paths)).not.toContain('"schema":{}');
 });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 
 import { toHash } from "../../../src/crypto/hash.ts";
-import { CallError } from "../../../src/http/rpcServer.ts";
+import { CallError } from "../../../src/opstack/rpcServer.ts";
 import { withoutTags, type BlockTag } from "../../../src/opstack/tags/blockTags.ts";
 import { ConfirmedBlock } from "../../../src/opstack/tags/confirmedBlock.ts";
 import { createTagsHandler } from "../../../src/opstack/tags/tagsHandler.ts";

@@ -2,6 +2,7 @@ import * as z from "zod";
 
 import * as Views from "../../../api/views.ts";
 import { PROBLEM_MEDIA_TYPE } from "../../../http/problemDetails.ts";
+import { OTHER_ROUTES, type OtherRoute } from "./otherRoutes.ts";
 import { OCTETS, routes, STREAM_PATH, type Route } from "./table.ts";
 
 /** Version of the HTTP interface: the major number is the `v1` of the paths. */
@@ -17,6 +18,7 @@ export function openApiDocument(version: string): Json {
     paths[path] = { ...paths[path], [route.method.toLowerCase()]: operation(name, route) };
   }
   paths[STREAM_PATH] = { get: streamOperation() };
+  for (const route of OTHER_ROUTES) paths[route.path] = { [route.method]: otherOperation(route) };
   return {
     openapi: "3.1.0",
     info: { title: "Crema node", version, license: { name: "Apache-2.0", identifier: "Apache-2.0" } },
@@ -57,6 +59,18 @@ function streamOperation(): Json {
       "200": { description: "One message", content: content(jsonSchema(Views.streamed), false) },
       default: problemResponse(),
     },
+  };
+}
+
+function otherOperation({ name, method, path, summary, mediaType }: OtherRoute): Json {
+  const body = { [mediaType]: { schema: { type: mediaType === "application/json" ? "object" : "string" } } };
+  const names = [...path.matchAll(/\{(\w+)\}/g)].map(([, parameter]) => parameter);
+  return {
+    operationId: name,
+    summary,
+    parameters: names.map((parameter) => ({ name: parameter, in: "path", required: true, schema: { type: "string" } })),
+    ...(method === "post" && { requestBody: { required: true, content: body } }),
+    responses: { "200": { description: "Success", content: body }, default: problemResponse() },
   };
 }
 

@@ -3,7 +3,7 @@ import type { FastifyInstance } from "fastify";
 
 import type { GatewayQueries } from "../../../api/gatewayQueries.ts";
 import type { Health, HealthProblem } from "../../../api/health.ts";
-import { addHealthRoutes, type Verdict } from "../../../http/healthRoutes.ts";
+import { HealthAnswers, type Verdict } from "../../../http/health.ts";
 import type { Clock } from "../../../runtime/clock.ts";
 import { withTimeout } from "../../../runtime/timeLimit.ts";
 import { ProblemError, RETRY_AFTER_MS } from "../errors/problem.ts";
@@ -24,12 +24,15 @@ export interface OperationsContext {
 export function addOperations(app: FastifyInstance, context: OperationsContext): void {
   const { queries, clock, registry, nodeMetrics = () => Promise.resolve(""), runbook } = context;
   const readNode = throttled(clock, nodeMetrics);
-  addHealthRoutes(app, {
+  const health = new HealthAnswers({
     liveness: async () => liveness(await queries.health()),
     readiness: async () => readiness(await queries.health()),
     metrics: async () => `${await registry.metrics()}\n${await readNode()}`,
-    areProbesUnlimited: true,
   });
+  const unlimited = { config: { rateLimit: false as const } };
+  app.get("/healthz", unlimited, (_request, reply) => health.liveness(reply));
+  app.get("/readyz", unlimited, (_request, reply) => health.readiness(reply));
+  app.get("/metrics", (_request, reply) => health.metrics(reply));
   app.get<{ Params: { name: string } }>("/runbook/:name", (request, reply) => {
     const text = runbook?.get(request.params.name);
     if (text === undefined) throw new ProblemError("unknown-route", "the runbook has no such page");

@@ -1,5 +1,6 @@
 import { describe, expect, it, onTestFinished } from "vitest";
 
+import { createServer } from "../../src/http/server.ts";
 import {
   addRpcRoute,
   CallError,
@@ -7,8 +8,7 @@ import {
   METHOD_NOT_FOUND,
   SERVER_ERROR,
   type Handler,
-} from "../../src/http/rpcServer.ts";
-import { createServer } from "../../src/http/server.ts";
+} from "../../src/opstack/rpcServer.ts";
 import { silentLogger } from "../../src/runtime/logger.ts";
 import { manualClock } from "../support/manualClock.ts";
 

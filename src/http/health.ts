@@ -1,5 +1,5 @@
 import type { Registry } from "@prometheus-io/client";
-import type { FastifyInstance, FastifyReply } from "fastify";
+import type { FastifyReply } from "fastify";
 
 type Eventually<T> = T | Promise<T>;
 
@@ -17,25 +17,36 @@ export interface HealthReports {
   readiness(): Eventually<Verdict>;
   /** `/metrics`, in Prometheus's text format. */
   metrics(): Promise<string>;
-  /** `/status`. Without it, there is no such route. */
+  /** `/status`, for a program that has it. */
   readonly status?: () => Eventually<object>;
-  /** Exempts the two probes from `limitRate`, so that a busy address cannot make the program look dead. */
-  readonly areProbesUnlimited?: boolean;
 }
 
 const METRICS_MEDIA_TYPE = "text/plain; version=0.0.4; charset=utf-8";
 
-/** Adds `/healthz`, `/readyz`, `/metrics` and `/status`. */
-export function addHealthRoutes(app: FastifyInstance, reports: HealthReports): void {
-  const { status, areProbesUnlimited = false } = reports;
-  const probe = areProbesUnlimited ? { config: { rateLimit: false as const } } : {};
-  app.get("/healthz", probe, async (_request, reply) => sendVerdict(reply, await reports.liveness()));
-  app.get("/readyz", probe, async (_request, reply) => sendVerdict(reply, await reports.readiness()));
-  app.get("/metrics", async (_request, reply) => {
-    const text = await reports.metrics();
+/** Turns a program's reports into responses. Each server lists the routes that it promises, and answers them with this. */
+export class HealthAnswers {
+  readonly #reports: HealthReports;
+
+  constructor(reports: HealthReports) {
+    this.#reports = reports;
+  }
+
+  async liveness(reply: FastifyReply): Promise<FastifyReply> {
+    return sendVerdict(reply, await this.#reports.liveness());
+  }
+
+  async readiness(reply: FastifyReply): Promise<FastifyReply> {
+    return sendVerdict(reply, await this.#reports.readiness());
+  }
+
+  async metrics(reply: FastifyReply): Promise<FastifyReply> {
+    const text = await this.#reports.metrics();
     return reply.type(METRICS_MEDIA_TYPE).send(text);
-  });
-  if (status !== undefined) app.get("/status", async () => status());
+  }
+
+  async status(): Promise<object> {
+    return (await this.#reports.status?.()) ?? {};
+  }
 }
 
 function sendVerdict(reply: FastifyReply, { isOk, body }: Verdict): FastifyReply {
