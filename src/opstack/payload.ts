@@ -9,6 +9,8 @@ import { toHash, type Hash } from "../crypto/hash.ts";
 /** Maximum size of a payload as JSON. A 60-million-gas block full of calldata takes about half of this. */
 export const PAYLOAD_JSON_BYTES_MAX = 16 * 1024 * 1024;
 const TRANSACTIONS_MAX = 100_000;
+/** A real payload has four levels. Unknown fields are passed on, and writing a very deep one as JSON would overflow the stack. */
+export const DEPTH_MAX = 32;
 
 /** Hexadecimal bytes, converted to lower case. */
 export const hex = hexText().transform((text): Hex => `0x${text.slice(2).toLowerCase()}`);
@@ -51,10 +53,15 @@ export interface Payload {
 /** Undefined if the value is not a payload. */
 export function parsePayload(value: unknown): Payload | undefined {
   const parsed = envelope.safeParse(value);
-  if (!parsed.success) return undefined;
+  if (!parsed.success || isDeeperThan(value, DEPTH_MAX)) return undefined;
   const { blockNumber, parentHash, blockHash, timestamp } = parsed.data.executionPayload;
   const block = { number: blockNumber, parent: parentHash, hash: blockHash, timestamp };
   return { ...block, fields: parsed.data, envelope: value };
+}
+
+function isDeeperThan(value: unknown, levels: number): boolean {
+  if (typeof value !== "object" || value === null) return false;
+  return levels === 0 || Object.values(value).some((inner) => isDeeperThan(inner, levels - 1));
 }
 
 /** Compresses a payload for the body of an entry. The output is deterministic on a given machine. */

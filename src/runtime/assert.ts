@@ -3,7 +3,7 @@ export class AssertionError extends Error {
   override readonly name = "AssertionError";
 }
 
-/** Bugs throw these types of errors. A failing disk or signer throws others. */
+/** Bugs throw these types of errors. A failing disk, signer or service throws others. */
 const BUGS = [AssertionError, RangeError, TypeError] as const;
 
 export function isBug(error: unknown): error is Error {

@@ -1,4 +1,4 @@
-import { isBug } from "../../runtime/bugs.ts";
+import { isBug } from "../../runtime/assert.ts";
 import { systemRandom } from "../../runtime/random.ts";
 import { retryUntilAborted, type Backoff } from "../../runtime/retry.ts";
 import { READING_CREMA } from "../../sdk/service/cremaProblems.ts";
@@ -84,7 +84,9 @@ export class Sidecar {
   async run(): Promise<void> {
     const { clock } = this.#resources;
     const signal = this.#signal;
-    const options = { clock, signal, backoff: SESSION_BACKOFF, isTransient: (error: unknown) => !isBug(error) };
+    // A halted sidecar stays up even after a bug, because a restart would forget the halt.
+    const isTransient = (error: unknown): boolean => this.halt.isActive || !isBug(error);
+    const options = { clock, signal, backoff: SESSION_BACKOFF, isTransient };
     while (!signal.aborted) await retryUntilAborted(options, () => this.#runSession());
   }
 
