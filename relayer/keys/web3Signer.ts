@@ -101,10 +101,11 @@ class Web3Signer {
     const answer = await this.#call({ method: "eth_signTransaction", params: [toRpc(this.address, unsigned)] });
     const signed = signedSchema.safeParse(answer);
     if (signed.success) return signed.data.result;
-    const reason = answer !== undefined && "error" in answer ? answer.error.message : "";
-    throw reason === ""
-      ? this.#malformed()
-      : new KeyError(`${this.#name} refused: ${reason.slice(0, REASON_LENGTH_MAX)}`);
+    if (answer === undefined || !("error" in answer) || answer.error.message === "") throw this.#malformed();
+    const reason = answer.error.message.slice(0, REASON_LENGTH_MAX);
+    // An error without a code comes from a proxy rather than from the signer, and may pass.
+    if (answer.error.code === undefined) throw new SignerUnavailableError(`${this.#name} failed: ${reason}`);
+    throw new KeyError(`${this.#name} refused: ${reason}`);
   }
 
   /** Undefined if the response is JSON, but not JSON-RPC. HTTP 429 and 5xx mean that the signer is unavailable. */

@@ -260,7 +260,7 @@ describe("KEY-2: a remote signer over eth_signTransaction", () => {
   it("retries up to the maximum", async () => {
     server = await startSigner();
     const fault = answer("oops", 500);
-    server.faults.push(fault, fault);
+    server.faults.push(fault, answer('{"error":"upstream busy"}'));
     expect(Transaction.from(await signer({ attempts: 3 }).sign(UNSIGNED)).from).toBe(WALLET.address);
     server.faults.push(fault, fault, fault);
     await expect(signer({ attempts: 3 }).sign(UNSIGNED)).rejects.toThrow(SignerUnavailableError);
