@@ -117,7 +117,7 @@ export const BANS: Readonly<Record<string, Ban>> = {
       valueImport("node:timers|node:timers.promises", "setTimeout|setInterval"),
     ],
     message: "Use sleep or a Clock from src/runtime/clock.ts, or every from src/runtime/every.ts.",
-    except: ["src/runtime/clock.ts", "src/runtime/lineOutput.ts"],
+    except: ["src/runtime/clock.ts", "src/runtime/backgroundTimer.ts", "src/runtime/lineOutput.ts"],
   },
   time: {
     selectors: [

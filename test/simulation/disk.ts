@@ -25,7 +25,7 @@ export interface DiskSpeed {
 export class Disk {
   readonly files = new Map<string, File>();
   readonly locks = new Set<string>();
-  readonly store = new DurableMap();
+  store = new DurableMap();
   /** Called when a write begins to wait for its sync. */
   onWrite: (() => void) | undefined;
   /** Planted fault: directories that a crash wipes, even if they were synced. */
@@ -52,6 +52,12 @@ export class Disk {
     const at = Math.floor(random.fraction() * file.durable.length);
     for (const bytes of [file.durable, file.current]) bytes[at] = (bytes[at] ?? 0) ^ 1;
     return true;
+  }
+
+  /** Simulates the loss of everything but the signing record. */
+  loseChain(): void {
+    this.store = new DurableMap();
+    for (const path of [...this.files.keys()]) if (!path.startsWith("signer/")) this.files.delete(path);
   }
 
   /** Simulates a crash or power loss. */

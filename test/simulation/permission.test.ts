@@ -110,6 +110,20 @@ describe("permission to vote", () => {
     await validators.expectNoViolation();
   });
 
+  it("ETH-14: a node that has lost its block store votes only once it has read L1 again", async () => {
+    const validators = await Validators.running();
+    const machine = expectPresent(validators.world.machines[3], "a machine");
+    validators.setL1([3], false);
+    machine.crash();
+    machine.disk.loseChain();
+    machine.restart();
+    await validators.grow([0, 1, 2]);
+    expect(await validators.votedEpochs([3])).toEqual(new Set());
+    validators.setL1([3], true);
+    await validators.grow(ALL);
+    expect(await validators.votedEpochs([3])).not.toEqual(new Set());
+  });
+
   it("ETH-14: nodes that missed a freeze keep voting, incur no offence, and lose those blocks to the resume", async () => {
     const validators = await Validators.running();
     validators.setL1(ALL, false);

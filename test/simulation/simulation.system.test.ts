@@ -44,4 +44,13 @@ describe("simulation", () => {
     const { stdout } = await promisify(execFile)(process.execPath, args);
     expect(JSON.parse(stdout)).toMatchObject({ seed: expect.any(Number) as number });
   });
+
+  it.each(["ETH-14.unknown", "ETH-14.stored"])(
+    "detects the planted fault %s as a vote without permission",
+    async (rule) => {
+      const args = ["scripts/simulate.ts", "--sabotage", rule, "--seeds", String(SABOTAGED_SEEDS), "--json"];
+      const { stdout } = await promisify(execFile)(process.execPath, args);
+      expect(JSON.parse(stdout)).toMatchObject({ property: "permission" });
+    },
+  );
 });

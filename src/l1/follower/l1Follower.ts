@@ -169,8 +169,9 @@ export class L1Follower implements L1View {
 
   async #ask(): Promise<boolean> {
     const { logger } = this.#options;
+    let changed = false;
     try {
-      const changed = await this.#state.advance();
+      changed = await this.#state.advance();
       if (changed) this.#older.clear();
       const fetched = await this.#fetchWanted();
       if (!this.#reachable) logger.info("L1 is responding", { finalized: this.#state.block?.number });
@@ -180,7 +181,8 @@ export class L1Follower implements L1View {
       return true;
     } catch (error) {
       this.#report(error);
-      const hasChanged = this.#reachable;
+      // ETH-14: a halt has to take effect even if a later request failed.
+      const hasChanged = changed || this.#reachable;
       this.#reachable = false;
       if (hasChanged) this.#announce();
       return false;

@@ -82,7 +82,10 @@ export class Stages {
       supervisor.guard(intake.relayPending(signal));
       // After a fork, or before a resume, new blocks may belong to the branch that will be removed.
       const isIdle = engine.forks.isForked || this.isResumeDue();
-      return isIdle ? sleep(sync.clock, RESUME_MS, signal) : follow(sync, signal);
+      if (isIdle) return sleep(sync.clock, RESUME_MS, signal);
+      // L1 may have shown this node's seat while it was still choosing what to do.
+      this.recheck();
+      return follow(sync, signal);
     });
   }
 
