@@ -43,12 +43,12 @@ export default tseslint.config(
   },
   ...BAN_CONFIGS,
   {
-    files: sourcesIn(["src", "relayer"]),
+    files: sourcesIn(["src", "relayer", "localnet"]),
     ignores: sourcesIn(BRANDING),
     rules: { "@typescript-eslint/consistent-type-assertions": ["error", { assertionStyle: "never" }] },
   },
   {
-    files: sourcesIn(["src", "relayer"]),
+    files: sourcesIn(["src", "relayer", "localnet"]),
     ignores: sourcesIn(OUTERMOST),
     rules: {
       "no-restricted-properties": [

@@ -3,16 +3,16 @@ import { existsSync } from "node:fs";
 
 import { parseEther, type Signer } from "ethers";
 
-import { fromHex, toHex } from "../src/codec/hex.ts";
+import { fromHex, toHex } from "../src/base/codec/hex.ts";
+import { setExitCode } from "../src/base/program/exit.ts";
+import { busy, print } from "../src/base/program/terminal.ts";
+import { EXIT_FAILURE } from "../src/base/runtime/exitCode.ts";
+import { writeFileDurably } from "../src/base/storage/durableFile.ts";
 import { connectTo, mined, openWallet } from "../src/l1/account.ts";
 import { developmentTokenAt } from "../src/l1/contracts.ts";
 import { readAddressBook, readRemoteBook } from "../src/l1/deployment/addressBook.ts";
 import { readClusterFile } from "../src/l1/deployment/clusterFile.ts";
 import type { L1Client } from "../src/l1/rpc/l1Client.ts";
-import { setExitCode } from "../src/program/exit.ts";
-import { busy, print } from "../src/program/terminal.ts";
-import { EXIT_FAILURE } from "../src/runtime/exitCode.ts";
-import { writeFileDurably } from "../src/storage/durableFile.ts";
 import { checkNetwork, checkRemote, type Finding } from "./check.ts";
 import { constructions, remoteConstructions, type Settings } from "./constructions.ts";
 import { deployNetwork, deployRemote, DeploymentError } from "./deployment.ts";

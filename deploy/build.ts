@@ -8,9 +8,9 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
+import { exitNow } from "../src/base/program/exit.ts";
 import { compiledPath, CONTRACTS } from "../src/l1/contracts.ts";
 import type { Compiled } from "../src/l1/deployment/contractCode.ts";
-import { exitNow } from "../src/program/exit.ts";
 import { readArtifact, readImmutableNames } from "./artifacts.ts";
 import { hashSources, SOURCES_FILE } from "./compiled.ts";
 

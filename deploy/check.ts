@@ -1,6 +1,6 @@
 import type { Provider } from "ethers";
 
-import { fromHex, toHex } from "../src/codec/hex.ts";
+import { fromHex, toHex } from "../src/base/codec/hex.ts";
 import type { ContractName } from "../src/l1/contracts.ts";
 import type { AddressBook, RemoteBook } from "../src/l1/deployment/addressBook.ts";
 import { readCompiled, type Compiled } from "../src/l1/deployment/contractCode.ts";

@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import { concat, Interface } from "ethers";
 import { z } from "zod";
 
-import type { Hex } from "../src/codec/hex.ts";
+import type { Hex } from "../src/base/codec/hex.ts";
 import { hexData, type Compiled } from "../src/l1/deployment/contractCode.ts";
 
 /** Returns the data of a contract's creation transaction. */

@@ -1,6 +1,6 @@
 import { getCreateAddress } from "ethers";
 
-import { fromHex, toHex, type Hex } from "../src/codec/hex.ts";
+import { fromHex, toHex, type Hex } from "../src/base/codec/hex.ts";
 import type { ContractName } from "../src/l1/contracts.ts";
 import type { AddressBook, RemoteBook } from "../src/l1/deployment/addressBook.ts";
 import type * as ClusterConfig from "../src/protocol/ClusterConfig.ts";

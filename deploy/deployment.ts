@@ -3,15 +3,15 @@ import { existsSync, readFileSync } from "node:fs";
 import { formatEther, id, isError, type Signer } from "ethers";
 import { z } from "zod";
 
-import type { Hex } from "../src/codec/hex.ts";
-import { toJson } from "../src/codec/json.ts";
+import type { Hex } from "../src/base/codec/hex.ts";
+import { toJson } from "../src/base/codec/json.ts";
+import { sleep, systemClock } from "../src/base/runtime/clock.ts";
+import { writeFileDurably } from "../src/base/storage/durableFile.ts";
 import { developmentTokenAt } from "../src/l1/contracts.ts";
 import type { AddressBook, RemoteBook } from "../src/l1/deployment/addressBook.ts";
 import { readCompiled } from "../src/l1/deployment/contractCode.ts";
 import type { L1Client } from "../src/l1/rpc/l1Client.ts";
 import { awaitReceipt } from "../src/l1/rpc/receipt.ts";
-import { sleep, systemClock } from "../src/runtime/clock.ts";
-import { writeFileDurably } from "../src/storage/durableFile.ts";
 import { creationCode } from "./compiled.ts";
 import {
   constructions,

@@ -1,4 +1,4 @@
-import { runProgram } from "../src/program/runProgram.ts";
+import { runProgram } from "../src/base/program/runProgram.ts";
 import { createDeployCommand, DEPLOY_FAILURES } from "./program.ts";
 
 await runProgram(createDeployCommand(), DEPLOY_FAILURES);

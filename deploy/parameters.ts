@@ -4,7 +4,7 @@ import { isAddress, parseEther } from "ethers";
 import JSON5 from "json5";
 import { z } from "zod";
 
-import { messageOf } from "../src/runtime/errors.ts";
+import { messageOf } from "../src/base/runtime/errors.ts";
 
 const seconds = z.int().positive();
 /** A possibly fractional amount, converted to the contracts' 18-decimal format. */

@@ -1,10 +1,10 @@
 import { Command, Option } from "commander";
 
-import { describeError } from "../src/program/failure.ts";
-import { lazy } from "../src/program/lazy.ts";
-import { httpUrl, l1Address, recipientAddress, wholeNumber } from "../src/program/options.ts";
-import type { FailureStyle } from "../src/program/runProgram.ts";
-import { EXIT_FAILURE } from "../src/runtime/exitCode.ts";
+import { describeError } from "../src/base/program/failure.ts";
+import { lazy } from "../src/base/program/lazy.ts";
+import { httpUrl, l1Address, recipientAddress, wholeNumber } from "../src/base/program/options.ts";
+import type { FailureStyle } from "../src/base/program/runProgram.ts";
+import { EXIT_FAILURE } from "../src/base/runtime/exitCode.ts";
 
 /** No service manager runs this program, so all its failures have the same exit code. */
 export const DEPLOY_FAILURES: Partial<FailureStyle> = {

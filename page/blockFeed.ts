@@ -1,6 +1,6 @@
 import { useEffect, useState } from "preact/hooks";
 
-import { sleep, systemClock } from "../src/runtime/clock.ts";
+import { sleep, systemClock } from "../src/base/runtime/clock.ts";
 import type { Status, Summary, Verified } from "./chain/explorer.ts";
 import { RECENT_BLOCKS } from "./chain/recent.ts";
 import { connection } from "./connection.ts";

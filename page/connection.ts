@@ -1,5 +1,5 @@
-import { urlBelow } from "../src/http/httpAddress.ts";
-import { sendRequest } from "../src/http/request.ts";
+import { urlBelow } from "../src/base/http/httpAddress.ts";
+import { sendRequest } from "../src/base/http/request.ts";
 import type { Choices, PublicNetwork } from "./chain/network.ts";
 import { startWorker, type AskWallet, type Remote } from "./remote.ts";
 

@@ -1,5 +1,5 @@
+import { span } from "../src/base/runtime/span.ts";
 import { WAD } from "../src/l1/staking/stakeRules.ts";
-import { span } from "../src/runtime/span.ts";
 
 /** Formats numbers, times and amounts for display. */
 

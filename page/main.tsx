@@ -1,7 +1,7 @@
 import { render, type JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 
-import { messageOf } from "../src/runtime/errors.ts";
+import { messageOf } from "../src/base/runtime/errors.ts";
 import { chooseNode, connect, connection, forgetNode, isSaved, savedChoices, savedNode } from "./connection.ts";
 import { EmptyState, Brand, Icon, Loading } from "./parts/basics.tsx";
 import { Notice } from "./parts/notice.tsx";

@@ -1,4 +1,4 @@
-import { messageOf } from "../src/runtime/errors.ts";
+import { messageOf } from "../src/base/runtime/errors.ts";
 import type { Choices, PublicNetwork } from "./chain/network.ts";
 import type { WorkerMethods, FromWorker, ToWorker } from "./chain/worker.ts";
 import { Failure } from "./store.ts";

@@ -1,9 +1,9 @@
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 
-import { systemClock, type CancelTimer } from "../src/runtime/clock.ts";
-import { messageOf } from "../src/runtime/errors.ts";
-import { every } from "../src/runtime/every.ts";
-import { setNewest } from "../src/runtime/keepNewest.ts";
+import { systemClock, type CancelTimer } from "../src/base/runtime/clock.ts";
+import { messageOf } from "../src/base/runtime/errors.ts";
+import { every } from "../src/base/runtime/every.ts";
+import { setNewest } from "../src/base/runtime/keepNewest.ts";
 import type { FailureKind } from "./chain/worker.ts";
 
 /** An observable value shared between components. */

@@ -1,13 +1,13 @@
-import { redacted } from "../src/config/configTable.ts";
-import { displayUrl, urlBelow } from "../src/http/httpAddress.ts";
-import { sendRequest } from "../src/http/request.ts";
-import { exitNow, setExitCode } from "../src/program/exit.ts";
-import { runService } from "../src/program/service.ts";
-import { print, printNotice } from "../src/program/terminal.ts";
-import { systemClock } from "../src/runtime/clock.ts";
-import { EXIT_FAILURE, ExpectedError } from "../src/runtime/exitCode.ts";
-import { jsonLogger, type Logger } from "../src/runtime/logger.ts";
-import { aborted } from "../src/runtime/timeLimit.ts";
+import { redacted } from "../src/base/config/configTable.ts";
+import { displayUrl, urlBelow } from "../src/base/http/httpAddress.ts";
+import { sendRequest } from "../src/base/http/request.ts";
+import { exitNow, setExitCode } from "../src/base/program/exit.ts";
+import { runService } from "../src/base/program/service.ts";
+import { print, printNotice } from "../src/base/program/terminal.ts";
+import { systemClock } from "../src/base/runtime/clock.ts";
+import { EXIT_FAILURE, ExpectedError } from "../src/base/runtime/exitCode.ts";
+import { jsonLogger, type Logger } from "../src/base/runtime/logger.ts";
+import { aborted } from "../src/base/runtime/timeLimit.ts";
 import { TABLE, type RelayerConfig } from "./config.ts";
 import { findAdminToken } from "./http/secrets.ts";
 

@@ -1,4 +1,4 @@
-import { messageOf } from "../src/runtime/errors.ts";
+import { messageOf } from "../src/base/runtime/errors.ts";
 import type { Served } from "./http/server.ts";
 import type { Relayer } from "./relayer.ts";
 

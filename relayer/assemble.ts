@@ -1,12 +1,12 @@
 import { join } from "node:path";
 
-import type { Hash } from "../src/crypto/hash.ts";
+import type { Hash } from "../src/base/crypto/hash.ts";
+import type { Clock } from "../src/base/runtime/clock.ts";
+import type { Logger } from "../src/base/runtime/logger.ts";
 import { contractInterface } from "../src/l1/contracts.ts";
 import { readAddressBook, readRemoteBook, type AddressBook } from "../src/l1/deployment/addressBook.ts";
 import { createL1Client, type L1Client } from "../src/l1/rpc/l1Client.ts";
 import type { Domain } from "../src/protocol/Domain.ts";
-import type { Clock } from "../src/runtime/clock.ts";
-import type { Logger } from "../src/runtime/logger.ts";
 import { configForRemote, type RelayerConfig, type RemoteClientConfig } from "./config.ts";
 import { createDuties, createRemoteDuties } from "./duties/all.ts";
 import type { ClientSources, ScheduledDuty } from "./duties/duty.ts";

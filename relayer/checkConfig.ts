@@ -1,7 +1,7 @@
+import type { Clock } from "../src/base/runtime/clock.ts";
+import { messageOf } from "../src/base/runtime/errors.ts";
+import { silentLogger } from "../src/base/runtime/logger.ts";
 import { readAddressBook } from "../src/l1/deployment/addressBook.ts";
-import type { Clock } from "../src/runtime/clock.ts";
-import { messageOf } from "../src/runtime/errors.ts";
-import { silentLogger } from "../src/runtime/logger.ts";
 import { addRemotes, createPorts, type Ports } from "./assemble.ts";
 import { warningsAbout, type RelayerConfig } from "./config.ts";
 import { probeProofs } from "./duties/proofProbe.ts";

@@ -1,4 +1,4 @@
-import { hexPattern } from "../src/codec/schemas.ts";
+import { hexPattern } from "../src/base/codec/schemas.ts";
 import {
   FieldError,
   readConfig,
@@ -6,7 +6,7 @@ import {
   type Relation,
   type Sources,
   type Values,
-} from "../src/config/configTable.ts";
+} from "../src/base/config/configTable.ts";
 import {
   flag,
   httpUrl,
@@ -17,10 +17,10 @@ import {
   port,
   text,
   webSocketUrls,
-} from "../src/config/fieldParsers.ts";
+} from "../src/base/config/fieldParsers.ts";
+import { L1_SNAPSHOT_FIELD } from "../src/base/program/sharedSettings.ts";
 import { ENDPOINTS_MAX } from "../src/l1/rpc/endpoints.ts";
 import type { FinalityRule } from "../src/l1/rpc/l1Client.ts";
-import { L1_SNAPSHOT_FIELD } from "../src/program/sharedSettings.ts";
 import { parseSentinelUrl } from "./backends/redisUrl.ts";
 
 const GWEI = 1_000_000_000n;

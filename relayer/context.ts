@@ -1,6 +1,6 @@
-import type { Clock } from "../src/runtime/clock.ts";
-import type { Logger } from "../src/runtime/logger.ts";
-import type { Random } from "../src/runtime/random.ts";
+import type { Clock } from "../src/base/runtime/clock.ts";
+import type { Logger } from "../src/base/runtime/logger.ts";
+import type { Random } from "../src/base/runtime/random.ts";
 import type { Ports } from "./assemble.ts";
 import type { QueueBackend } from "./backends/backend.ts";
 import type { RelayerConfig } from "./config.ts";

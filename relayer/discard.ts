@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { renameSync, rmSync } from "node:fs";
 
-import { codeOf } from "../src/runtime/errors.ts";
+import { codeOf } from "../src/base/runtime/errors.ts";
 
 /** Removes a damaged file or folder. A folder that this user may not empty can still be moved out of the way. */
 export function discard(path: string): void {

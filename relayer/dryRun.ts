@@ -1,6 +1,6 @@
 import { formatEther, formatUnits } from "ethers";
 
-import type { Logger } from "../src/runtime/logger.ts";
+import type { Logger } from "../src/base/runtime/logger.ts";
 import type { Ports } from "./assemble.ts";
 import type { RelayerConfig } from "./config.ts";
 import { toIntent } from "./duties/drafts.ts";

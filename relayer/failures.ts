@@ -1,4 +1,4 @@
-import { messageOf } from "../src/runtime/errors.ts";
+import { messageOf } from "../src/base/runtime/errors.ts";
 
 /** One or two failures in a row are normal behind a busy endpoint. After more, the relayer is not ready. */
 export const FAILURES_TOLERATED = 2;

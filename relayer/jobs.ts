@@ -1,4 +1,4 @@
-import type { Notifier } from "../src/runtime/notifier.ts";
+import type { Notifier } from "../src/base/runtime/notifier.ts";
 import type { JobWorker } from "./backends/backend.ts";
 import type { RelayerContext } from "./context.ts";
 import type { KeyHolder } from "./keyHolder.ts";

@@ -1,4 +1,4 @@
-import { toHex } from "../src/codec/hex.ts";
+import { toHex } from "../src/base/codec/hex.ts";
 import type { RelayerContext } from "./context.ts";
 import { openSession, type Session } from "./session.ts";
 import { refuseForeignSender } from "./tx/foreignSender.ts";

@@ -1,6 +1,6 @@
 import { formatEther } from "ethers";
 
-import { messageOf } from "../src/runtime/errors.ts";
+import { messageOf } from "../src/base/runtime/errors.ts";
 import type { Balance } from "./balance.ts";
 import type { RelayerContext } from "./context.ts";
 import type { Jobs } from "./jobs.ts";

@@ -1,12 +1,12 @@
 import { renameSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 
-import type { Clock } from "../src/runtime/clock.ts";
-import { messageOf } from "../src/runtime/errors.ts";
-import { ExpectedError } from "../src/runtime/exitCode.ts";
-import type { Logger } from "../src/runtime/logger.ts";
-import { retry, type Backoff } from "../src/runtime/retry.ts";
-import type { Unlock } from "../src/storage/fileSystem.ts";
+import type { Clock } from "../src/base/runtime/clock.ts";
+import { messageOf } from "../src/base/runtime/errors.ts";
+import { ExpectedError } from "../src/base/runtime/exitCode.ts";
+import type { Logger } from "../src/base/runtime/logger.ts";
+import { retry, type Backoff } from "../src/base/runtime/retry.ts";
+import type { Unlock } from "../src/base/storage/fileSystem.ts";
 import { FolderInUseError, lockFolder } from "./backends/folderLock.ts";
 import { discard, isShortage } from "./discard.ts";
 import { KeyInUseError, openLevelStore, type LevelStore } from "./tx/levelStore.ts";

@@ -1,8 +1,8 @@
 import { Command } from "commander";
 
-import { describeWithStack } from "../src/program/failure.ts";
-import { addSettings, sourcesOf, type Flags } from "../src/program/options.ts";
-import type { FailureStyle } from "../src/program/runProgram.ts";
+import { describeWithStack } from "../src/base/program/failure.ts";
+import { addSettings, sourcesOf, type Flags } from "../src/base/program/options.ts";
+import type { FailureStyle } from "../src/base/program/runProgram.ts";
 import type * as Actions from "./actions.ts";
 import { readRelayerConfig, TABLE, type RelayerConfig } from "./config.ts";
 

@@ -1,9 +1,9 @@
 import { DelayedError, UnrecoverableError, type Job, type JobsOptions } from "bullmq";
 import { z } from "zod";
 
-import type { Clock } from "../src/runtime/clock.ts";
-import type { Logger } from "../src/runtime/logger.ts";
-import { withoutRepeats } from "../src/runtime/withoutRepeats.ts";
+import type { Clock } from "../src/base/runtime/clock.ts";
+import type { Logger } from "../src/base/runtime/logger.ts";
+import { withoutRepeats } from "../src/base/runtime/withoutRepeats.ts";
 import type { JobWorker, QueueBackend } from "./backends/backend.ts";
 import type { Intent } from "./tx/intent.ts";
 import type { IntentStatus } from "./tx/intentStatus.ts";

@@ -1,7 +1,7 @@
-import { sleep, type Clock } from "../src/runtime/clock.ts";
-import { Notifier } from "../src/runtime/notifier.ts";
-import { timeLimit, withTimeout } from "../src/runtime/timeLimit.ts";
-import { withoutRepeats } from "../src/runtime/withoutRepeats.ts";
+import { sleep, type Clock } from "../src/base/runtime/clock.ts";
+import { Notifier } from "../src/base/runtime/notifier.ts";
+import { timeLimit, withTimeout } from "../src/base/runtime/timeLimit.ts";
+import { withoutRepeats } from "../src/base/runtime/withoutRepeats.ts";
 import { Balance } from "./balance.ts";
 import type { RelayerContext, RelayerOptions } from "./context.ts";
 import { Failures } from "./failures.ts";

@@ -1,4 +1,4 @@
-import { setNewest } from "../src/runtime/keepNewest.ts";
+import { setNewest } from "../src/base/runtime/keepNewest.ts";
 import { PRIORITY, type Draft } from "./duties/drafts.ts";
 import type { ClientSources, ScheduledDuty, State } from "./duties/duty.ts";
 import { Failures } from "./failures.ts";

@@ -1,4 +1,4 @@
-import { sleep } from "../src/runtime/clock.ts";
+import { sleep } from "../src/base/runtime/clock.ts";
 import type { Balance } from "./balance.ts";
 import type { RelayerContext } from "./context.ts";
 import { PRIORITY, toIntent } from "./duties/drafts.ts";

@@ -1,12 +1,12 @@
 import { accessSync, constants, mkdirSync } from "node:fs";
 
-import { ConfigError } from "../src/config/configTable.ts";
+import { ConfigError } from "../src/base/config/configTable.ts";
+import { systemClock } from "../src/base/runtime/clock.ts";
+import { codeOf, messageOf } from "../src/base/runtime/errors.ts";
+import { needsOperator } from "../src/base/runtime/exitCode.ts";
+import type { Logger } from "../src/base/runtime/logger.ts";
+import { systemRandom } from "../src/base/runtime/random.ts";
 import { checkContracts } from "../src/l1/deployment/contractCheck.ts";
-import { systemClock } from "../src/runtime/clock.ts";
-import { codeOf, messageOf } from "../src/runtime/errors.ts";
-import { needsOperator } from "../src/runtime/exitCode.ts";
-import type { Logger } from "../src/runtime/logger.ts";
-import { systemRandom } from "../src/runtime/random.ts";
 import { combineRelayers } from "./allChains.ts";
 import { addRemotes, createPorts, type Ports, type RemotePart } from "./assemble.ts";
 import { openBackend } from "./backends/open.ts";

@@ -1,7 +1,7 @@
+import type { Clock } from "../src/base/runtime/clock.ts";
+import type { Logger } from "../src/base/runtime/logger.ts";
+import type { Notifier } from "../src/base/runtime/notifier.ts";
 import { L1UnavailableError } from "../src/l1/rpc/l1Errors.ts";
-import type { Clock } from "../src/runtime/clock.ts";
-import type { Logger } from "../src/runtime/logger.ts";
-import type { Notifier } from "../src/runtime/notifier.ts";
 import type { Ports } from "./assemble.ts";
 import type { QueueBackend } from "./backends/backend.ts";
 import type { Failures } from "./failures.ts";

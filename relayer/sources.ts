@@ -1,4 +1,4 @@
-import type { Logger } from "../src/runtime/logger.ts";
+import type { Logger } from "../src/base/runtime/logger.ts";
 import { domainOf, type Ports } from "./assemble.ts";
 import type { RelayerConfig } from "./config.ts";
 import type { ClientSources, Policy, Preflight } from "./duties/duty.ts";

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from "node:fs";
 
-import { L1_FORKS, type L1Fork } from "../src/localnet/options.ts";
+import { L1_FORKS, type L1Fork } from "../localnet/options.ts";
 import { measureLeases, measureStaking, type Connection, type Measurements } from "./gas/cases.ts";
 import { createChain } from "./gas/chain.ts";
 import { measureDeployment } from "./gas/deployment.ts";

@@ -152,9 +152,8 @@ async function bundleCommand(entries: readonly string[]): Promise<void> {
     input: Object.fromEntries(entries.map((path) => [path.replace(/^\.\/|\.ts$/g, ""), join(ROOT, path)])),
     platform: "node",
     external: (id) => external.some((name) => id === name || id.startsWith(`${name}/`)),
-    plugins: [withPrograms],
+    plugins: [withFiles],
   });
-  // Every file is two folders deep, like its source, so that relative paths to other files stay valid.
   const { output } = await bundle.write({
     dir: FOLDER,
     format: "esm",
@@ -166,16 +165,24 @@ async function bundleCommand(entries: readonly string[]): Promise<void> {
   write("third-party-licenses.txt", licenses(modules));
 }
 
-/** Also bundles the command's child processes, which it refers to by path instead of importing them. */
-const withPrograms: Plugin = {
-  name: "with-programs",
+const RELATIVE_URL = /new URL\((["`])(\.[^"`]*)\1, import\.meta\.url\)/g;
+/** Stands for the URL of `dist` until it is known which chunk a module has ended up in. */
+const DIST_URL = "__CREMA_DIST_URL__";
+
+/** Keeps the paths of files valid in any chunk, and also bundles the child processes that such paths name. */
+const withFiles: Plugin = {
+  name: "with-files",
   transform(code, id) {
-    if (!id.startsWith(join(ROOT, "src"))) return null;
-    return code.replace(/new URL\("([^"]+)\.ts", import\.meta\.url\)/g, (_, path: string) => {
-      const program = join(dirname(id), path);
-      this.emitFile({ type: "chunk", id: `${program}.ts`, fileName: `${relative(ROOT, program)}.js` });
-      return `new URL("${path}.js", import.meta.url)`;
+    if (!id.startsWith(ROOT) || id.includes("node_modules", ROOT.length)) return null;
+    return code.replace(RELATIVE_URL, (_, quote: string, path: string) => {
+      const source = join(dirname(id), path);
+      const fileName = relative(ROOT, source).replace(/\.ts$/, ".js");
+      if (isProgram(source)) this.emitFile({ type: "chunk", id: source, fileName });
+      return `new URL(${quote}${fileName}${quote}, ${DIST_URL})`;
     });
+  },
+  renderChunk(code, { fileName }) {
+    return code.replaceAll(DIST_URL, `new URL("${relative(dirname(fileName), ".")}/", import.meta.url)`);
   },
 };
 

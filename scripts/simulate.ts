@@ -3,10 +3,10 @@ import { text } from "node:stream/consumers";
 
 import { InvalidArgumentError } from "commander";
 
-import { createNativeBls } from "../src/crypto/blsNative.ts";
-import { setExitCode } from "../src/program/exit.ts";
-import { countOption, whole, wholeNumber } from "../src/program/options.ts";
-import { jsonLogger } from "../src/runtime/logger.ts";
+import { createNativeBls } from "../src/base/crypto/blsNative.ts";
+import { setExitCode } from "../src/base/program/exit.ts";
+import { countOption, whole, wholeNumber } from "../src/base/program/options.ts";
+import { jsonLogger } from "../src/base/runtime/logger.ts";
 import type { Violation } from "../test/simulation/checkers/violation.ts";
 import { runFork } from "../test/simulation/forks.ts";
 import { firstNotice, SABOTAGES } from "../test/simulation/sabotage.ts";

@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 
-import { systemClock } from "../src/runtime/clock.ts";
+import { systemClock } from "../src/base/runtime/clock.ts";
 
 export interface Step {
   readonly name: string;

@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { z } from "zod";
 
 import { isCurrent } from "../deploy/compiled.ts";
-import { setExitCode } from "../src/program/exit.ts";
-import { onSignals, TERMINAL_SIGNALS } from "../src/program/signals.ts";
+import { setExitCode } from "../src/base/program/exit.ts";
+import { onSignals, TERMINAL_SIGNALS } from "../src/base/program/signals.ts";
 import { runStages, type Stage, type Step } from "./lanes.ts";
 import { findTestFiles, type Group, type TestFile } from "./tiers.ts";
 

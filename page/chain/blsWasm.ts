@@ -1,7 +1,7 @@
 import herumi from "bls-eth-wasm";
 
-import { looksLikeSignature, PUBLIC_KEY_BYTES, type Bls } from "../../src/crypto/bls.ts";
-import { cachedDecoder, decodeAll } from "../../src/crypto/decodedKeys.ts";
+import { looksLikeSignature, PUBLIC_KEY_BYTES, type Bls } from "../../src/base/crypto/bls.ts";
+import { cachedDecoder, decodeAll } from "../../src/base/crypto/decodedKeys.ts";
 
 /** The library throws on invalid input, but accepts the identity. */
 function decode<P extends { isZero(): boolean }>(point: P, read: (point: P) => void): P | undefined {

@@ -1,6 +1,8 @@
 import { getAddress, isCallException, Signature, TypedDataEncoder, type TransactionResponse } from "ethers";
 
-import { checksumOf, type Checksum } from "../../src/crypto/checksum.ts";
+import { checksumOf, type Checksum } from "../../src/base/crypto/checksum.ts";
+import { sleep, systemClock } from "../../src/base/runtime/clock.ts";
+import { retry, type RetryOptions } from "../../src/base/runtime/retry.ts";
 import {
   ForeignContractsError,
   requireGenuineContracts,
@@ -8,8 +10,6 @@ import {
 } from "../../src/l1/deployment/genuineContracts.ts";
 import { allowanceOf, approvalOf, permitFor, type Spending } from "../../src/l1/staking/allowance.ts";
 import { sharesFor, SLIPPAGE } from "../../src/l1/staking/stakeRules.ts";
-import { sleep, systemClock } from "../../src/runtime/clock.ts";
-import { retry, type RetryOptions } from "../../src/runtime/retry.ts";
 import { stakeTableAbi } from "./contracts.ts";
 import type { Session } from "./session.ts";
 

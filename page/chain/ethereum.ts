@@ -1,7 +1,7 @@
 import { BrowserProvider, Network, type Provider } from "ethers";
 
-import { RpcEndpoint } from "../../src/http/rpcEndpoint.ts";
-import { systemClock } from "../../src/runtime/clock.ts";
+import { RpcEndpoint } from "../../src/base/http/rpcEndpoint.ts";
+import { systemClock } from "../../src/base/runtime/clock.ts";
 import { EthereumUnreachableError, RpcBatcher } from "./rpcBatcher.ts";
 
 /** Sends one EIP-1193 request to Ethereum. */

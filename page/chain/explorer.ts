@@ -1,14 +1,14 @@
 import type * as z from "zod";
 
-import * as Views from "../../src/api/views.ts";
-import * as Wire from "../../src/api/wire.ts";
-import { toJson } from "../../src/codec/json.ts";
-import { toHash, type Hash } from "../../src/crypto/hash.ts";
+import { toJson } from "../../src/base/codec/json.ts";
+import { toHash, type Hash } from "../../src/base/crypto/hash.ts";
+import { sleep } from "../../src/base/runtime/clock.ts";
+import * as Views from "../../src/protocol/api/views.ts";
+import * as Wire from "../../src/protocol/api/wire.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import * as HandoverIndex from "../../src/protocol/HandoverIndex.ts";
 import { CommitteeId, Height, NamespaceId } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
-import { sleep } from "../../src/runtime/clock.ts";
 import { followBlocks } from "../../src/sdk/blocks/follow.ts";
 import { NotCheckpointedError, ProblemError } from "../../src/sdk/errors.ts";
 import { lightClientCheckpoints } from "../../src/sdk/l1/l1Checkpoints.ts";

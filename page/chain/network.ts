@@ -1,6 +1,6 @@
 import * as z from "zod";
 
-import * as Views from "../../src/api/views.ts";
+import * as Views from "../../src/protocol/api/views.ts";
 
 export type PublicNetwork = z.output<typeof Views.network>;
 

@@ -1,12 +1,12 @@
 import { Transaction as EthereumTransaction } from "ethers";
 
-import type { Anchor } from "../../src/api/views.ts";
-import { toHex } from "../../src/codec/hex.ts";
-import { toHash, type Hash } from "../../src/crypto/hash.ts";
-import * as Confirmation from "../../src/lightclient/confirmation.ts";
-import * as Proofs from "../../src/lightclient/proofs.ts";
+import { toHex } from "../../src/base/codec/hex.ts";
+import { toHash, type Hash } from "../../src/base/crypto/hash.ts";
+import type { Anchor } from "../../src/protocol/api/views.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import * as Header from "../../src/protocol/Header.ts";
+import * as Confirmation from "../../src/protocol/lightclient/confirmation.ts";
+import * as Proofs from "../../src/protocol/lightclient/proofs.ts";
 import type { Height, NamespaceId } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
 import { VerificationError } from "../../src/sdk/errors.ts";

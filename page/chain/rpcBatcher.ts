@@ -1,9 +1,9 @@
 import * as z from "zod";
 
-import type { HttpResponse } from "../../src/http/request.ts";
-import type { Call, RpcAnswer, RpcEndpoint, RpcErrorObject } from "../../src/http/rpcEndpoint.ts";
-import type { Clock } from "../../src/runtime/clock.ts";
-import { messageOf } from "../../src/runtime/errors.ts";
+import type { HttpResponse } from "../../src/base/http/request.ts";
+import type { Call, RpcAnswer, RpcEndpoint, RpcErrorObject } from "../../src/base/http/rpcEndpoint.ts";
+import type { Clock } from "../../src/base/runtime/clock.ts";
+import { messageOf } from "../../src/base/runtime/errors.ts";
 
 /** Maximum number of calls in a batch. */
 export const BATCH_MAX = 50;

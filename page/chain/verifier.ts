@@ -1,9 +1,9 @@
 import type * as z from "zod";
 
-import type * as FinalizedHeader from "../../src/lightclient/finalizedHeader.ts";
+import { systemClock } from "../../src/base/runtime/clock.ts";
 import type { Committee } from "../../src/protocol/Committee.ts";
+import type * as FinalizedHeader from "../../src/protocol/lightclient/finalizedHeader.ts";
 import type { CommitteeId } from "../../src/protocol/scalars.ts";
-import { systemClock } from "../../src/runtime/clock.ts";
 import { createBlockWaiters } from "../../src/sdk/blocks/blockWaiter.ts";
 import type { Follower } from "../../src/sdk/blocks/follow.ts";
 import { defaultClientLimits } from "../../src/sdk/client.ts";

@@ -1,6 +1,7 @@
 import "./withoutEval.ts";
 
-import { nobleBls } from "../../src/crypto/blsNoble.ts";
+import { nobleBls } from "../../src/base/crypto/blsNoble.ts";
+import { messageOf } from "../../src/base/runtime/errors.ts";
 import {
   CREATION_UNKNOWN,
   ForeignContractsError,
@@ -8,7 +9,6 @@ import {
   type GenuineCode,
 } from "../../src/l1/deployment/genuineContracts.ts";
 import { staking } from "../../src/l1/staking/staking.ts";
-import { messageOf } from "../../src/runtime/errors.ts";
 import { EndpointsError, ProblemError } from "../../src/sdk/errors.ts";
 import { createWasmBls } from "./blsWasm.ts";
 import { calls, RefusedError } from "./calls.ts";

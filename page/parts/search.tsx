@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 
-import { isHex } from "../../src/codec/hex.ts";
+import { isHex } from "../../src/base/codec/hex.ts";
 import { rollupsIn } from "../blockFeed.ts";
 import { connection } from "../connection.ts";
 import { Icon } from "./basics.tsx";

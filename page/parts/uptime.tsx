@@ -1,6 +1,6 @@
 import type { JSX } from "preact";
 
-import { systemClock } from "../../src/runtime/clock.ts";
+import { systemClock } from "../../src/base/runtime/clock.ts";
 import { date, percent, span, time } from "../format.ts";
 import type { Uptime } from "../uptime.ts";
 import { Section } from "./basics.tsx";

@@ -1,6 +1,6 @@
 import type { ComponentChildren, JSX } from "preact";
 
-import { systemClock } from "../../src/runtime/clock.ts";
+import { systemClock } from "../../src/base/runtime/clock.ts";
 import type { Seat } from "../chain/proof.ts";
 import { connection } from "../connection.ts";
 import { date, penalty, percent, span, time, tokens } from "../format.ts";

@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 
+import { systemClock } from "../../src/base/runtime/clock.ts";
 import type { Gap } from "../../src/l1/rpc/pastEvents.ts";
-import { systemClock } from "../../src/runtime/clock.ts";
 import { partOf, rollupsIn, timeOf, useBlockFeed } from "../blockFeed.ts";
 import type { Summary } from "../chain/explorer.ts";
 import type { Lease } from "../chain/leases.ts";

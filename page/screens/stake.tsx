@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 
-import type { Checksum } from "../../src/crypto/checksum.ts";
+import type { Checksum } from "../../src/base/crypto/checksum.ts";
 import type { Delegation, Holdings, Ticket, Validator } from "../../src/l1/staking/stakeData.ts";
 import type { Due } from "../../src/l1/staking/stakeRules.ts";
 import { transfer, unstake, withdraw } from "../actions.ts";

@@ -1,8 +1,8 @@
 import type { JSX } from "preact";
 
+import { systemClock } from "../../src/base/runtime/clock.ts";
 import type { Validator } from "../../src/l1/staking/stakeData.ts";
 import type { ValidatorEvent } from "../../src/l1/staking/validatorRecord.ts";
-import { systemClock } from "../../src/runtime/clock.ts";
 import { connection } from "../connection.ts";
 import { date, penalty, percent, share, span, time, tokens } from "../format.ts";
 import { Facts, Hash, Head, Icon, Loaded, Section, Source } from "../parts/basics.tsx";

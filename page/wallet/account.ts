@@ -1,4 +1,4 @@
-import type { View } from "../../src/api/walletMessages.ts";
+import type { View } from "../../src/protocol/api/walletMessages.ts";
 import type { ShowProgress } from "../actions.ts";
 import { addChain, addressesIn, hasRefused, switchChain, wallets, type Provider, type Wallet } from "../providers.ts";
 import { createStore } from "../store.ts";

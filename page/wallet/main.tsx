@@ -1,7 +1,7 @@
 import { render, type ComponentChildren, type JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 
-import type { View, WalletRequest } from "../../src/api/walletMessages.ts";
+import type { View, WalletRequest } from "../../src/protocol/api/walletMessages.ts";
 import { exactly } from "../format.ts";
 import { Action } from "../parts/action.tsx";
 import { Brand, Facts, type Fact } from "../parts/basics.tsx";

@@ -1,6 +1,6 @@
-import type { PageMessage, View } from "../../src/api/walletMessages.ts";
-import { urlBelow } from "../../src/http/httpAddress.ts";
-import { sendRequest } from "../../src/http/request.ts";
+import { urlBelow } from "../../src/base/http/httpAddress.ts";
+import { sendRequest } from "../../src/base/http/request.ts";
+import type { PageMessage, View } from "../../src/protocol/api/walletMessages.ts";
 import { createStore } from "../store.ts";
 
 /** The state sent by the command. Undefined until its first message. */

@@ -1,7 +1,7 @@
 import type { Job, JobsOptions, Queue, Worker, WorkerOptions } from "bullmq";
 import type { Redis } from "ioredis";
 
-import { ExpectedError, SetupError } from "../../src/runtime/exitCode.ts";
+import { ExpectedError, SetupError } from "../../src/base/runtime/exitCode.ts";
 
 export type BackendKind = "redis" | "private-redis" | "pglite";
 

@@ -1,7 +1,7 @@
 import type { Redis } from "ioredis";
 
-import { messageOf } from "../../src/runtime/errors.ts";
-import type { Logger } from "../../src/runtime/logger.ts";
+import { messageOf } from "../../src/base/runtime/errors.ts";
+import type { Logger } from "../../src/base/runtime/logger.ts";
 import type { JobQueue, QueueBackend } from "./backend.ts";
 
 /** How Redis and BullMQ's scripts fail on a key with the wrong type or with nonsense in it. */

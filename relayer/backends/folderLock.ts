@@ -1,6 +1,6 @@
-import { ExpectedError } from "../../src/runtime/exitCode.ts";
-import { FileSystemError, type Unlock } from "../../src/storage/fileSystem.ts";
-import { lockPath } from "../../src/storage/lock.ts";
+import { ExpectedError } from "../../src/base/runtime/exitCode.ts";
+import { FileSystemError, type Unlock } from "../../src/base/storage/fileSystem.ts";
+import { lockPath } from "../../src/base/storage/lock.ts";
 
 /** Another process still uses the folder. */
 export class FolderInUseError extends ExpectedError {

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 
-import { codeOf } from "../../src/runtime/errors.ts";
-import type { Logger } from "../../src/runtime/logger.ts";
+import { codeOf } from "../../src/base/runtime/errors.ts";
+import type { Logger } from "../../src/base/runtime/logger.ts";
 import { BackendError, BackendUnavailableError, type BackendKind, type QueueBackend } from "./backend.ts";
 import { repairingJobs } from "./damagedJobs.ts";
 import { lockFolder } from "./folderLock.ts";

@@ -2,8 +2,8 @@ import { EventEmitter } from "node:events";
 
 import { createPostgresBackend, Queue, Worker, type PgQueryResult } from "bullmq";
 
-import { systemClock, type Clock } from "../../src/runtime/clock.ts";
-import { silentLogger } from "../../src/runtime/logger.ts";
+import { systemClock, type Clock } from "../../src/base/runtime/clock.ts";
+import { silentLogger } from "../../src/base/runtime/logger.ts";
 import type { QueueBackend } from "./backend.ts";
 import { QueueDatabase } from "./queueDatabase.ts";
 

@@ -3,10 +3,10 @@ import { access, constants, mkdir, mkdtemp, readFile, readlink, realpath, rm, st
 import { tmpdir } from "node:os";
 import { basename, delimiter, dirname, join, resolve } from "node:path";
 
-import { sleep, systemClock } from "../../src/runtime/clock.ts";
-import { codeOf, messageOf } from "../../src/runtime/errors.ts";
-import { silentLogger, type Logger } from "../../src/runtime/logger.ts";
-import { withoutRepeats } from "../../src/runtime/withoutRepeats.ts";
+import { sleep, systemClock } from "../../src/base/runtime/clock.ts";
+import { codeOf, messageOf } from "../../src/base/runtime/errors.ts";
+import { silentLogger, type Logger } from "../../src/base/runtime/logger.ts";
+import { withoutRepeats } from "../../src/base/runtime/withoutRepeats.ts";
 import { discard, isShortage } from "../discard.ts";
 import { FolderInUseError } from "./folderLock.ts";
 import {

@@ -3,10 +3,10 @@ import { mkdir } from "node:fs/promises";
 import { PGlite } from "@electric-sql/pglite";
 import { runMigrations, type PgQueryResult } from "bullmq";
 
-import type { CancelTimer, Clock } from "../../src/runtime/clock.ts";
-import { codeOf, messageOf } from "../../src/runtime/errors.ts";
-import { every } from "../../src/runtime/every.ts";
-import type { Logger } from "../../src/runtime/logger.ts";
+import type { CancelTimer, Clock } from "../../src/base/runtime/clock.ts";
+import { codeOf, messageOf } from "../../src/base/runtime/errors.ts";
+import { every } from "../../src/base/runtime/every.ts";
+import type { Logger } from "../../src/base/runtime/logger.ts";
 import { discard, isShortage } from "../discard.ts";
 import { BackendUnavailableError } from "./backend.ts";
 

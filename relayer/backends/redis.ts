@@ -1,10 +1,10 @@
 import { Queue, Worker } from "bullmq";
 import { Redis, type RedisOptions } from "ioredis";
 
-import { systemClock } from "../../src/runtime/clock.ts";
-import type { Logger } from "../../src/runtime/logger.ts";
-import { backoffMs, type Backoff } from "../../src/runtime/retry.ts";
-import { withTimeout } from "../../src/runtime/timeLimit.ts";
+import { systemClock } from "../../src/base/runtime/clock.ts";
+import type { Logger } from "../../src/base/runtime/logger.ts";
+import { backoffMs, type Backoff } from "../../src/base/runtime/retry.ts";
+import { withTimeout } from "../../src/base/runtime/timeLimit.ts";
 import { BackendError, BackendUnavailableError, type BackendKind, type QueueBackend } from "./backend.ts";
 import { tlsFor } from "./redisTls.ts";
 import { parseSentinelUrl } from "./redisUrl.ts";

@@ -2,7 +2,7 @@ import { isIP } from "node:net";
 
 import { SentinelConnector, type RedisOptions } from "ioredis";
 
-import { assert } from "../../src/runtime/assert.ts";
+import { assert } from "../../src/base/runtime/assert.ts";
 
 /**
  * TLS options that name the server (SNI), which a proxy in front of several servers needs. ioredis sends no name by

@@ -2,7 +2,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { createConnection } from "node:net";
 import { join } from "node:path";
 
-import { sleep, systemClock } from "../../src/runtime/clock.ts";
+import { sleep, systemClock } from "../../src/base/runtime/clock.ts";
 import { BackendUnavailableError } from "./backend.ts";
 
 const START_TIMEOUT_MS = 10_000;

@@ -1,8 +1,8 @@
+import type { Logger } from "../../src/base/runtime/logger.ts";
 import type { AddressBook } from "../../src/l1/deployment/addressBook.ts";
-import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
 import type { Domain } from "../../src/protocol/Domain.ts";
+import type { FinalizedHeader } from "../../src/protocol/lightclient/finalizedHeader.ts";
 import type { CommitteeId } from "../../src/protocol/scalars.ts";
-import type { Logger } from "../../src/runtime/logger.ts";
 import type { PostedBlocks } from "../l1/postedBlock.ts";
 import type { PostedFreeze } from "../l1/postedFreeze.ts";
 import type { ClientReader, ClientState, Head, L1Reader } from "../l1/reader.ts";

@@ -1,14 +1,18 @@
-import { toHex, type Hex } from "../../src/codec/hex.ts";
-import { nobleBls } from "../../src/crypto/blsNoble.ts";
-import { ZERO_HASH } from "../../src/crypto/hash.ts";
+import { toHex, type Hex } from "../../src/base/codec/hex.ts";
+import { nobleBls } from "../../src/base/crypto/blsNoble.ts";
+import { ZERO_HASH } from "../../src/base/crypto/hash.ts";
 import { contractInterface, type ContractName } from "../../src/l1/contracts.ts";
-import * as Checkpoint from "../../src/lightclient/checkpoint.ts";
-import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
-import { certificate as certificateOnL1, SignatureError, signatureWords } from "../../src/lightclient/l1Proofs.ts";
-import type { Path } from "../../src/lightclient/proofs.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import type { Evidence, Message } from "../../src/protocol/Evidence.ts";
 import type * as Header from "../../src/protocol/Header.ts";
+import * as Checkpoint from "../../src/protocol/lightclient/checkpoint.ts";
+import type { FinalizedHeader } from "../../src/protocol/lightclient/finalizedHeader.ts";
+import {
+  certificate as certificateOnL1,
+  SignatureError,
+  signatureWords,
+} from "../../src/protocol/lightclient/l1Proofs.ts";
+import type { Path } from "../../src/protocol/lightclient/proofs.ts";
 import type { CertifiedResume } from "../nodes/nodes.ts";
 import type { Fork } from "./forks.ts";
 

@@ -1,9 +1,9 @@
 import * as z from "zod";
 
-import * as Views from "../../src/api/views.ts";
-import { toHex } from "../../src/codec/hex.ts";
-import { nobleBls } from "../../src/crypto/blsNoble.ts";
-import { keccakHash } from "../../src/crypto/hash.ts";
+import { toHex } from "../../src/base/codec/hex.ts";
+import { nobleBls } from "../../src/base/crypto/blsNoble.ts";
+import { keccakHash } from "../../src/base/crypto/hash.ts";
+import * as Views from "../../src/protocol/api/views.ts";
 import { presentMembers } from "../../src/protocol/Committee.ts";
 import type * as Evidence from "../../src/protocol/Evidence.ts";
 import * as Resume from "../../src/protocol/Resume.ts";

@@ -1,4 +1,4 @@
-import type { Hash } from "../../src/crypto/hash.ts";
+import type { Hash } from "../../src/base/crypto/hash.ts";
 import {
   adoptArguments,
   learnArguments,
@@ -6,8 +6,8 @@ import {
   type ProvenClient,
 } from "../../src/l1/lightClient/remoteLightClient.ts";
 import type { L1Request } from "../../src/l1/lightClient/storageProof.ts";
-import { shouldAdopt, type Standing } from "../../src/lightclient/adoption.ts";
-import * as Checkpoint from "../../src/lightclient/checkpoint.ts";
+import { shouldAdopt, type Standing } from "../../src/protocol/lightclient/adoption.ts";
+import * as Checkpoint from "../../src/protocol/lightclient/checkpoint.ts";
 import type { CommitteeId } from "../../src/protocol/scalars.ts";
 import { isHalted } from "../l1/reader.ts";
 import type { RemoteReader } from "../l1/remoteReader.ts";

@@ -1,6 +1,6 @@
-import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
-import type { ForkProof } from "../../src/lightclient/proofs.ts";
 import * as Header from "../../src/protocol/Header.ts";
+import type { FinalizedHeader } from "../../src/protocol/lightclient/finalizedHeader.ts";
+import type { ForkProof } from "../../src/protocol/lightclient/proofs.ts";
 import { Epoch } from "../../src/protocol/scalars.ts";
 import type { Nodes } from "../nodes/nodes.ts";
 

@@ -1,4 +1,4 @@
-import { keccakHash } from "../../src/crypto/hash.ts";
+import { keccakHash } from "../../src/base/crypto/hash.ts";
 import { totalWeight, type Committee } from "../../src/protocol/Committee.ts";
 import type { ValidatorId } from "../../src/protocol/scalars.ts";
 import { isHalted } from "../l1/reader.ts";

@@ -1,4 +1,4 @@
-import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
+import type { FinalizedHeader } from "../../src/protocol/lightclient/finalizedHeader.ts";
 import { isHalted, type ClientState } from "../l1/reader.ts";
 
 /** Determines when a final block is worth posting. */

@@ -1,5 +1,5 @@
-import * as Checkpoint from "../../src/lightclient/checkpoint.ts";
 import * as Header from "../../src/protocol/Header.ts";
+import * as Checkpoint from "../../src/protocol/lightclient/checkpoint.ts";
 import { DAY_SECONDS, isHalted, secondsToDay, type ClientState } from "../l1/reader.ts";
 import { ancestorOf } from "../nodes/nodes.ts";
 import { standalone } from "./drafts.ts";

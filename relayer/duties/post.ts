@@ -1,5 +1,5 @@
-import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
 import { isHandover } from "../../src/protocol/Header.ts";
+import type { FinalizedHeader } from "../../src/protocol/lightclient/finalizedHeader.ts";
 import { PRIORITY, type Draft } from "./drafts.ts";
 import type { ClientDuty, ClientSources, State } from "./duty.ts";
 import { encodeAdvance } from "./encode.ts";

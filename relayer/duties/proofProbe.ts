@@ -1,5 +1,5 @@
+import { messageOf } from "../../src/base/runtime/errors.ts";
 import type { L1Request } from "../../src/l1/lightClient/storageProof.ts";
-import { messageOf } from "../../src/runtime/errors.ts";
 import type { ClientDuty } from "./duty.ts";
 
 /** L1 nodes serve storage proofs for the last 128 blocks. The margin leaves time to send the transaction. */

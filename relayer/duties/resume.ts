@@ -1,4 +1,4 @@
-import { toHex } from "../../src/codec/hex.ts";
+import { toHex } from "../../src/base/codec/hex.ts";
 import * as Resume from "../../src/protocol/Resume.ts";
 import { isHalted, type ClientState } from "../l1/reader.ts";
 import { ancestorOf } from "../nodes/nodes.ts";

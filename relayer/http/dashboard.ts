@@ -4,9 +4,9 @@ import { FastifyAdapter } from "@bull-board/fastify";
 import { Queue } from "bullmq";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 
-import { assert } from "../../src/runtime/assert.ts";
-import { isAuthorized } from "./auth.ts";
+import { assert } from "../../src/base/runtime/assert.ts";
 import type { QueueBackend } from "../backends/backend.ts";
+import { isAuthorized } from "./auth.ts";
 
 export interface DashboardOptions {
   readonly backend: QueueBackend;

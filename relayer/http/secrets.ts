@@ -1,13 +1,13 @@
 import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 
-import { toHex } from "../../src/codec/hex.ts";
-import { ConfigError } from "../../src/config/configTable.ts";
-import { readSecretFile, SecretFileError } from "../../src/program/secretFile.ts";
-import { codeOf, messageOf } from "../../src/runtime/errors.ts";
-import type { Logger } from "../../src/runtime/logger.ts";
-import type { Random } from "../../src/runtime/random.ts";
-import { writeFileDurably } from "../../src/storage/durableFile.ts";
+import { toHex } from "../../src/base/codec/hex.ts";
+import { ConfigError } from "../../src/base/config/configTable.ts";
+import { readSecretFile, SecretFileError } from "../../src/base/program/secretFile.ts";
+import { codeOf, messageOf } from "../../src/base/runtime/errors.ts";
+import type { Logger } from "../../src/base/runtime/logger.ts";
+import type { Random } from "../../src/base/runtime/random.ts";
+import { writeFileDurably } from "../../src/base/storage/durableFile.ts";
 import type { RelayerConfig } from "../config.ts";
 import { discard } from "../discard.ts";
 

@@ -1,11 +1,11 @@
 import type { FastifyInstance } from "fastify";
 
-import { HealthAnswers, type HealthReports } from "../../src/http/health.ts";
-import { listen } from "../../src/http/listen.ts";
-import { limitRate } from "../../src/http/rateLimit.ts";
-import { createServer } from "../../src/http/server.ts";
-import { messageOf } from "../../src/runtime/errors.ts";
-import type { Logger } from "../../src/runtime/logger.ts";
+import { HealthAnswers, type HealthReports } from "../../src/base/http/health.ts";
+import { listen } from "../../src/base/http/listen.ts";
+import { limitRate } from "../../src/base/http/rateLimit.ts";
+import { createServer } from "../../src/base/http/server.ts";
+import { messageOf } from "../../src/base/runtime/errors.ts";
+import type { Logger } from "../../src/base/runtime/logger.ts";
 import type { Metrics } from "../metrics/metrics.ts";
 import { isAuthorized } from "./auth.ts";
 import type { DashboardOptions } from "./dashboard.ts";

@@ -3,11 +3,11 @@ import { createPublicKey, type JsonWebKey } from "node:crypto";
 import { GetPublicKeyCommand, KMSClient, KMSServiceException, SignCommand } from "@aws-sdk/client-kms";
 import { computeAddress, recoverAddress, Signature } from "ethers";
 
-import { fromHex, toHex } from "../../src/codec/hex.ts";
-import { parseDerSignature } from "../../src/crypto/secp256k1.ts";
-import { systemClock } from "../../src/runtime/clock.ts";
-import { toError } from "../../src/runtime/errors.ts";
-import { withTimeout } from "../../src/runtime/timeLimit.ts";
+import { fromHex, toHex } from "../../src/base/codec/hex.ts";
+import { parseDerSignature } from "../../src/base/crypto/secp256k1.ts";
+import { systemClock } from "../../src/base/runtime/clock.ts";
+import { toError } from "../../src/base/runtime/errors.ts";
+import { withTimeout } from "../../src/base/runtime/timeLimit.ts";
 import { KeyError, SignerUnavailableError } from "../tx/signer.ts";
 import type { CheckedSigner } from "./checkedSigner.ts";
 import { toTransaction } from "./localSigner.ts";

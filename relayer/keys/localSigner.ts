@@ -1,7 +1,7 @@
 import { Transaction, Wallet, type BaseWallet } from "ethers";
 
-import { decryptAccount } from "../../src/program/accountKeystore.ts";
-import { readSecretFile } from "../../src/program/secretFile.ts";
+import { decryptAccount } from "../../src/base/program/accountKeystore.ts";
+import { readSecretFile } from "../../src/base/program/secretFile.ts";
 import { KeyError, type Signer, type UnsignedTransaction } from "../tx/signer.ts";
 
 /** Signs with a key held in this process's memory. */

@@ -1,6 +1,6 @@
-import { readSecretFile } from "../../src/program/secretFile.ts";
-import { expectPresent } from "../../src/runtime/assert.ts";
-import type { Clock } from "../../src/runtime/clock.ts";
+import { readSecretFile } from "../../src/base/program/secretFile.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
+import type { Clock } from "../../src/base/runtime/clock.ts";
 import type { RelayerConfig, RemoteClientConfig } from "../config.ts";
 import type { CheckedSigner } from "./checkedSigner.ts";
 import { signerFromKey, signerFromKeystore } from "./localSigner.ts";

@@ -1,11 +1,11 @@
 import { getAddress, toQuantity, Transaction } from "ethers";
 import { z } from "zod";
 
-import { hexText, quantity64 } from "../../src/codec/schemas.ts";
-import { NoResponseError } from "../../src/http/request.ts";
-import { RpcEndpoint, type Call, type RpcAnswer } from "../../src/http/rpcEndpoint.ts";
-import type { Clock } from "../../src/runtime/clock.ts";
-import { retry, type Backoff } from "../../src/runtime/retry.ts";
+import { hexText, quantity64 } from "../../src/base/codec/schemas.ts";
+import { NoResponseError } from "../../src/base/http/request.ts";
+import { RpcEndpoint, type Call, type RpcAnswer } from "../../src/base/http/rpcEndpoint.ts";
+import type { Clock } from "../../src/base/runtime/clock.ts";
+import { retry, type Backoff } from "../../src/base/runtime/retry.ts";
 import { KeyError, SignerUnavailableError, type UnsignedTransaction } from "../tx/signer.ts";
 import type { CheckedSigner } from "./checkedSigner.ts";
 import { toTransaction } from "./localSigner.ts";

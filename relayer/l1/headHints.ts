@@ -1,7 +1,7 @@
-import { endpointName } from "../../src/http/endpointNames.ts";
-import type { CancelTimer, Clock } from "../../src/runtime/clock.ts";
-import type { Logger } from "../../src/runtime/logger.ts";
-import { backoffMs, type Backoff } from "../../src/runtime/retry.ts";
+import { endpointName } from "../../src/base/http/endpointNames.ts";
+import type { CancelTimer, Clock } from "../../src/base/runtime/clock.ts";
+import type { Logger } from "../../src/base/runtime/logger.ts";
+import { backoffMs, type Backoff } from "../../src/base/runtime/retry.ts";
 
 export interface HeadHintsOptions {
   /** `ws://` or `wss://` addresses of L1 nodes. */

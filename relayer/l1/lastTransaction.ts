@@ -1,11 +1,11 @@
 import * as z from "zod";
 
-import type { Hash } from "../../src/crypto/hash.ts";
+import type { Hash } from "../../src/base/crypto/hash.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
 import { contractInterface } from "../../src/l1/contracts.ts";
 import type { AddressBook } from "../../src/l1/deployment/addressBook.ts";
 import { unlessDropped } from "../../src/l1/rpc/history.ts";
 import type { L1Client } from "../../src/l1/rpc/l1Client.ts";
-import { expectPresent } from "../../src/runtime/assert.ts";
 
 const transactionSchema = z.looseObject({ input: z.string(), to: z.string().nullable() });
 

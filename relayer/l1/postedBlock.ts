@@ -1,15 +1,15 @@
 import { Result } from "ethers";
 import * as z from "zod";
 
-import { fromHex } from "../../src/codec/hex.ts";
-import { signatureFromL1 } from "../../src/crypto/bls.ts";
-import { toHash } from "../../src/crypto/hash.ts";
+import { fromHex } from "../../src/base/codec/hex.ts";
+import { signatureFromL1 } from "../../src/base/crypto/bls.ts";
+import { toHash } from "../../src/base/crypto/hash.ts";
 import { contractInterface } from "../../src/l1/contracts.ts";
 import type { AddressBook } from "../../src/l1/deployment/addressBook.ts";
 import type { L1Client } from "../../src/l1/rpc/l1Client.ts";
-import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
 import * as Certificate from "../../src/protocol/Certificate.ts";
 import * as Header from "../../src/protocol/Header.ts";
+import type { FinalizedHeader } from "../../src/protocol/lightclient/finalizedHeader.ts";
 import { CommitteeId, Epoch, Height, View } from "../../src/protocol/scalars.ts";
 import * as Vote from "../../src/protocol/Vote.ts";
 import { lastTransaction } from "./lastTransaction.ts";

@@ -1,9 +1,9 @@
-import { PROOF_LENGTH_MAX } from "../../src/crypto/merkle.ts";
+import { PROOF_LENGTH_MAX } from "../../src/base/crypto/merkle.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
 import { contractInterface, lightClientAt } from "../../src/l1/contracts.ts";
 import type { AddressBook } from "../../src/l1/deployment/addressBook.ts";
 import type { L1Client } from "../../src/l1/rpc/l1Client.ts";
 import { CommitteeId } from "../../src/protocol/scalars.ts";
-import { expectPresent } from "../../src/runtime/assert.ts";
 import { lastTransaction } from "./lastTransaction.ts";
 
 /** An unverified call of `freeze`. */

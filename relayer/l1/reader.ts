@@ -1,11 +1,11 @@
 import type { Provider } from "ethers";
 
-import type { Hash } from "../../src/crypto/hash.ts";
+import type { Hash } from "../../src/base/crypto/hash.ts";
 import { leasesAt, lightClientAt, outagesAt, stakeTableAt, type L1LightClient } from "../../src/l1/contracts.ts";
 import type { AddressBook } from "../../src/l1/deployment/addressBook.ts";
 import { readKeyFiles, type KeyFile } from "../../src/l1/lightClient/installation.ts";
-import type { Standing } from "../../src/lightclient/adoption.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
+import type { Standing } from "../../src/protocol/lightclient/adoption.ts";
 import type { Resume } from "../../src/protocol/Resume.ts";
 import { CommitteeId, Epoch, FIRST_COMMITTEE, Height } from "../../src/protocol/scalars.ts";
 import type { StakeState } from "./stakeState.ts";

@@ -1,13 +1,13 @@
-import { toHash, type Hash } from "../../src/crypto/hash.ts";
+import { toHash, type Hash } from "../../src/base/crypto/hash.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
 import { contractInterface, lightClientAt, remoteLightClientAt } from "../../src/l1/contracts.ts";
 import type { RemoteBook } from "../../src/l1/deployment/addressBook.ts";
 import { readKeyFiles } from "../../src/l1/lightClient/installation.ts";
 import { unlessDropped } from "../../src/l1/rpc/history.ts";
 import type { L1Client } from "../../src/l1/rpc/l1Client.ts";
-import type { Standing } from "../../src/lightclient/adoption.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
+import type { Standing } from "../../src/protocol/lightclient/adoption.ts";
 import { NO_COMMITTEE, type CommitteeId } from "../../src/protocol/scalars.ts";
-import { expectPresent } from "../../src/runtime/assert.ts";
 import { readClientState, readHead, readStanding, type ClientReader } from "./reader.ts";
 import type { StakeState } from "./stakeState.ts";
 

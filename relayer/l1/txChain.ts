@@ -1,7 +1,7 @@
 import { z } from "zod";
 
-import { hexText, quantity } from "../../src/codec/schemas.ts";
-import { toHash, type Hash } from "../../src/crypto/hash.ts";
+import { hexText, quantity } from "../../src/base/codec/schemas.ts";
+import { toHash, type Hash } from "../../src/base/crypto/hash.ts";
 import { agreedValue } from "../../src/l1/rpc/agreement.ts";
 import type { L1Client } from "../../src/l1/rpc/l1Client.ts";
 import type { L1Block } from "../../src/l1/rpc/l1Data.ts";

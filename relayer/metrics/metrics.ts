@@ -1,8 +1,8 @@
 import { Counter, Gauge, Histogram, Registry } from "@prometheus-io/client";
 
+import { systemClock, type Clock } from "../../src/base/runtime/clock.ts";
+import { measureProcess } from "../../src/base/runtime/processMetrics.ts";
 import type { EndpointHealth } from "../../src/l1/rpc/endpoint.ts";
-import { systemClock, type Clock } from "../../src/runtime/clock.ts";
-import { measureProcess } from "../../src/runtime/processMetrics.ts";
 import type { State } from "../duties/duty.ts";
 import type { TxObserver } from "../tx/txManager.ts";
 import { priceOf, type DailyCost } from "./dailyCost.ts";

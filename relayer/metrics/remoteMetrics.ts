@@ -1,6 +1,6 @@
 import { Gauge, type Registry } from "@prometheus-io/client";
 
-import { systemClock, type Clock } from "../../src/runtime/clock.ts";
+import { systemClock, type Clock } from "../../src/base/runtime/clock.ts";
 import { createMetrics, type Metrics } from "./metrics.ts";
 
 /** Metrics of light clients on other chains, labelled by chain id. */

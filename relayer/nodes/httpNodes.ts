@@ -1,15 +1,15 @@
 import type * as z from "zod";
 
-import { toHex } from "../../src/codec/hex.ts";
-import { endpointName } from "../../src/http/endpointNames.ts";
-import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
-import { isInHistory } from "../../src/lightclient/proofs.ts";
+import { toHex } from "../../src/base/codec/hex.ts";
+import { endpointName } from "../../src/base/http/endpointNames.ts";
+import { sleep, systemClock, type Clock } from "../../src/base/runtime/clock.ts";
+import { messageOf } from "../../src/base/runtime/errors.ts";
+import type { Logger } from "../../src/base/runtime/logger.ts";
 import * as Header from "../../src/protocol/Header.ts";
+import type { FinalizedHeader } from "../../src/protocol/lightclient/finalizedHeader.ts";
+import { isInHistory } from "../../src/protocol/lightclient/proofs.ts";
 import * as Resume from "../../src/protocol/Resume.ts";
 import { Epoch } from "../../src/protocol/scalars.ts";
-import { sleep, systemClock, type Clock } from "../../src/runtime/clock.ts";
-import { messageOf } from "../../src/runtime/errors.ts";
-import type { Logger } from "../../src/runtime/logger.ts";
 import { EndpointsError, isBusy, ProblemError } from "../../src/sdk/errors.ts";
 import * as Questions from "../../src/sdk/transport/endpoints.ts";
 import { createTransport, type Transport } from "../../src/sdk/transport/transport.ts";

@@ -1,10 +1,10 @@
 import type * as z from "zod";
 
-import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
-import type { Path } from "../../src/lightclient/proofs.ts";
-import type * as Wire from "../../src/api/wire.ts";
+import type * as Wire from "../../src/protocol/api/wire.ts";
 import type * as Evidence from "../../src/protocol/Evidence.ts";
 import type { Header } from "../../src/protocol/Header.ts";
+import type { FinalizedHeader } from "../../src/protocol/lightclient/finalizedHeader.ts";
+import type { Path } from "../../src/protocol/lightclient/proofs.ts";
 import type { CommitteeId, Epoch, Height } from "../../src/protocol/scalars.ts";
 
 /** A resume with a quorum's signature, and the header of its block. */

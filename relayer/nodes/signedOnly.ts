@@ -1,10 +1,10 @@
-import { nobleBls } from "../../src/crypto/blsNoble.ts";
-import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
+import { nobleBls } from "../../src/base/crypto/blsNoble.ts";
+import { setNewest } from "../../src/base/runtime/keepNewest.ts";
+import type { Logger } from "../../src/base/runtime/logger.ts";
 import * as Certificate from "../../src/protocol/Certificate.ts";
 import type { Domain } from "../../src/protocol/Domain.ts";
 import * as Header from "../../src/protocol/Header.ts";
-import { setNewest } from "../../src/runtime/keepNewest.ts";
-import type { Logger } from "../../src/runtime/logger.ts";
+import type { FinalizedHeader } from "../../src/protocol/lightclient/finalizedHeader.ts";
 import type { StakeState } from "../l1/stakeState.ts";
 import { finalizationKey } from "./httpNodes.ts";
 import type { Nodes } from "./nodes.ts";

@@ -1,7 +1,7 @@
-import type { CancelTimer, Clock } from "../../src/runtime/clock.ts";
-import { messageOf } from "../../src/runtime/errors.ts";
-import type { LogFields, Logger } from "../../src/runtime/logger.ts";
-import { REPEAT_AFTER_MS } from "../../src/runtime/withoutRepeats.ts";
+import type { CancelTimer, Clock } from "../../src/base/runtime/clock.ts";
+import { messageOf } from "../../src/base/runtime/errors.ts";
+import type { LogFields, Logger } from "../../src/base/runtime/logger.ts";
+import { REPEAT_AFTER_MS } from "../../src/base/runtime/withoutRepeats.ts";
 import type { Probe } from "./probes.ts";
 
 /** Providers and KMS charge for every request. */

@@ -1,5 +1,5 @@
-import type { Clock } from "../../src/runtime/clock.ts";
-import type { Logger } from "../../src/runtime/logger.ts";
+import type { Clock } from "../../src/base/runtime/clock.ts";
+import type { Logger } from "../../src/base/runtime/logger.ts";
 import type { BroadcastOutcome } from "./broadcastOutcome.ts";
 import type { Chain } from "./chain.ts";
 import { isRuledOut, addOutcome, type FeeFeedback } from "./feePolicy.ts";

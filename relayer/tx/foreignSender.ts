@@ -1,5 +1,5 @@
-import { sleep, type Clock } from "../../src/runtime/clock.ts";
-import type { Logger } from "../../src/runtime/logger.ts";
+import { sleep, type Clock } from "../../src/base/runtime/clock.ts";
+import type { Logger } from "../../src/base/runtime/logger.ts";
 import type { Chain } from "./chain.ts";
 import { KeyInUseError } from "./levelStore.ts";
 import type { Outbox } from "./outbox.ts";

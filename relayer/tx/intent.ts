@@ -1,4 +1,4 @@
-import { keccakHash, type Hash } from "../../src/crypto/hash.ts";
+import { keccakHash, type Hash } from "../../src/base/crypto/hash.ts";
 
 /** A call that the relayer wants to make, without nonce and fees. It contains no secret, so it can be put in a queue. */
 export interface Intent {

@@ -1,8 +1,8 @@
 import type { z } from "zod";
 
-import type { Hash } from "../../src/crypto/hash.ts";
-import type { Outbox } from "./outbox.ts";
+import type { Hash } from "../../src/base/crypto/hash.ts";
 import { supersedes } from "./intent.ts";
+import type { Outbox } from "./outbox.ts";
 import { lastAttempt, type IntentRecord, type SlotRecord, type verdictSchema } from "./records.ts";
 import type { Replacement } from "./sendState.ts";
 import { minedIn } from "./transitions.ts";

@@ -1,7 +1,7 @@
 import type { Redis } from "ioredis";
 
-import type { CancelTimer, Clock } from "../../src/runtime/clock.ts";
-import type { Logger } from "../../src/runtime/logger.ts";
+import type { CancelTimer, Clock } from "../../src/base/runtime/clock.ts";
+import type { Logger } from "../../src/base/runtime/logger.ts";
 import type { OutboxStore } from "./outbox.ts";
 import { decodeRecord } from "./records.ts";
 

@@ -1,6 +1,6 @@
-import { codeOf } from "../../src/runtime/errors.ts";
-import { SetupError } from "../../src/runtime/exitCode.ts";
-import { openLevelDb } from "../../src/storage/levelDb.ts";
+import { codeOf } from "../../src/base/runtime/errors.ts";
+import { SetupError } from "../../src/base/runtime/exitCode.ts";
+import { openLevelDb } from "../../src/base/storage/levelDb.ts";
 import type { OutboxStore } from "./outbox.ts";
 
 /** Another process uses the same key. */

@@ -1,5 +1,5 @@
-import type { Hash } from "../../src/crypto/hash.ts";
-import { messageOf } from "../../src/runtime/errors.ts";
+import type { Hash } from "../../src/base/crypto/hash.ts";
+import { messageOf } from "../../src/base/runtime/errors.ts";
 import {
   decodeRecord,
   encodeRecord,

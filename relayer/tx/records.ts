@@ -1,8 +1,8 @@
 import { z } from "zod";
 
-import { toJson } from "../../src/codec/json.ts";
-import { hexText } from "../../src/codec/schemas.ts";
-import { toHash } from "../../src/crypto/hash.ts";
+import { toJson } from "../../src/base/codec/json.ts";
+import { hexText } from "../../src/base/codec/schemas.ts";
+import { toHash } from "../../src/base/crypto/hash.ts";
 
 /** The outbox's records. These schemas validate everything that is read from disk or Redis. */
 

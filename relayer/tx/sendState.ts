@@ -1,4 +1,4 @@
-import type { Hash } from "../../src/crypto/hash.ts";
+import type { Hash } from "../../src/base/crypto/hash.ts";
 import type { BroadcastOutcome } from "./broadcastOutcome.ts";
 import type { FeeFeedback } from "./feePolicy.ts";
 import { lastAttempt, type Mined, type SlotRecord } from "./records.ts";

@@ -1,4 +1,4 @@
-import { ExpectedError, SetupError } from "../../src/runtime/exitCode.ts";
+import { ExpectedError, SetupError } from "../../src/base/runtime/exitCode.ts";
 
 /** An unsigned EIP-1559 transaction. */
 export interface UnsignedTransaction {

@@ -1,4 +1,4 @@
-import type { Hash } from "../../src/crypto/hash.ts";
+import type { Hash } from "../../src/base/crypto/hash.ts";
 import type { Intent } from "./intent.ts";
 import type { IntentRecord, Mined, SlotRecord } from "./records.ts";
 

@@ -1,11 +1,11 @@
 import { Transaction } from "ethers";
 
-import { toHash, type Hash } from "../../src/crypto/hash.ts";
+import { toHash, type Hash } from "../../src/base/crypto/hash.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
+import type { Clock } from "../../src/base/runtime/clock.ts";
+import type { Logger } from "../../src/base/runtime/logger.ts";
+import { Serial } from "../../src/base/runtime/serial.ts";
 import { L1DataError } from "../../src/l1/rpc/l1Errors.ts";
-import { expectPresent } from "../../src/runtime/assert.ts";
-import type { Clock } from "../../src/runtime/clock.ts";
-import type { Logger } from "../../src/runtime/logger.ts";
-import { Serial } from "../../src/runtime/serial.ts";
 import { Broadcaster } from "./broadcaster.ts";
 import type { Chain, Simulation } from "./chain.ts";
 import { feesFor, guessFeedback, type FeeFeedback, type FeeLimits, type Fees } from "./feePolicy.ts";

@@ -2,7 +2,7 @@ import { parseEther } from "ethers";
 import { network } from "hardhat";
 import { z } from "zod";
 
-import type { L1Fork } from "../../src/localnet/options.ts";
+import type { L1Fork } from "../../localnet/options.ts";
 import { EvmChain } from "../../test/l1Forks/evmChain.ts";
 import { createEvmNode } from "../../test/l1Forks/evmNode.ts";
 import type { Connection } from "./cases.ts";

@@ -9,8 +9,8 @@ import {
   type Construction,
 } from "../../deploy/constructions.ts";
 import { readParameters } from "../../deploy/parameters.ts";
+import { EPOCH_BLOCKS, localClusterConfig } from "../../localnet/localCluster.ts";
 import { readCompiled } from "../../src/l1/deployment/contractCode.ts";
-import { EPOCH_BLOCKS, localClusterConfig } from "../../src/localnet/localCluster.ts";
 import { accountsOf } from "../../test/contracts/support/world.ts";
 import { gasOf, type Connection, type Measurements } from "./cases.ts";
 

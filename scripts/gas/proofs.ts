@@ -1,14 +1,14 @@
 import { keccak256, toBeHex } from "ethers";
 
-import { concatBytes, fromHex, toHex } from "../../src/codec/hex.ts";
-import * as merkle from "../../src/crypto/merkle.ts";
-import { hashFromBytes } from "../../src/crypto/hash.ts";
-import * as HistoryTree from "../../src/lightclient/historyTree.ts";
-import { memoryHashLog } from "../../test/support/memoryHashLog.ts";
+import { concatBytes, fromHex, toHex } from "../../src/base/codec/hex.ts";
+import { hashFromBytes } from "../../src/base/crypto/hash.ts";
+import * as merkle from "../../src/base/crypto/merkle.ts";
+import * as HistoryTree from "../../src/protocol/lightclient/historyTree.ts";
 import * as NamespaceTable from "../../src/protocol/NamespaceTable.ts";
 import { NamespaceId } from "../../src/protocol/scalars.ts";
 import { hashHeader, makeHeader, type TestHeader, word } from "../../test/contracts/support/header.ts";
 import * as worlds from "../../test/contracts/support/world.ts";
+import { memoryHashLog } from "../../test/support/memoryHashLog.ts";
 import { type Connection, gasOf, type Measurements } from "./cases.ts";
 
 const BLOCKS = 1_000_000;

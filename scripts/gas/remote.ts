@@ -1,10 +1,10 @@
-import { toHash } from "../../src/crypto/hash.ts";
+import { toHash } from "../../src/base/crypto/hash.ts";
 import * as NamespaceTable from "../../src/protocol/NamespaceTable.ts";
 import { word } from "../../test/contracts/support/header.ts";
 import { deployOtherChain } from "../../test/contracts/support/otherChain.ts";
 import { adoption, deployRemote, lesson, note, viewL1 } from "../../test/contracts/support/remote.ts";
 import * as worlds from "../../test/contracts/support/world.ts";
-import { statement } from "../../test/rollup/toyRollup.ts";
+import { statement } from "../../test/protocol/rollup/toyRollup.ts";
 import { type Connection, gasOf, type Measurements } from "./cases.ts";
 import { confirmed } from "./proofs.ts";
 

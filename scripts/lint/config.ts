@@ -3,24 +3,21 @@ import type { Linter, Rule } from "eslint";
 import { BANS, type Ban } from "./bans.ts";
 
 /** The code that users run. */
-export const PRODUCTION = ["src", "relayer", "deploy", "page"];
+export const PRODUCTION = ["src", "relayer", "localnet", "deploy", "page"];
 
 /** These folders decide and never act, so they cannot read a clock or the network. */
-export const PURE = [
-  "src/consensus",
-  "src/dispersal",
-  "src/mempool",
-  "src/lightclient",
-  "src/rollup",
-  "src/protocol",
-  "src/codec",
-];
+export const PURE = ["src/base/codec", "src/protocol", "src/node/mempool"];
 
 /** Only these may use `as`, to make branded types. */
-export const BRANDING = ["src/codec", "src/protocol/scalars.ts", "src/protocol/Verified.ts", "src/crypto/hash.ts"];
+export const BRANDING = [
+  "src/base/codec",
+  "src/protocol/scalars.ts",
+  "src/protocol/Verified.ts",
+  "src/base/crypto/hash.ts",
+];
 
 /** Only these may read the environment or `Math.random`. Everything else gets them as arguments, so that tests can replace them. */
-export const OUTERMOST = ["src/runtime", "src/program", "src/cli", "src/localnet", "relayer/program.ts"];
+export const OUTERMOST = ["src/base/runtime", "src/base/program", "src/cli", "localnet", "relayer/program.ts"];
 
 /** Turns files and folders into ESLint's patterns. */
 export function sourcesIn(paths: readonly string[]): string[] {

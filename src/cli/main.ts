@@ -1,7 +1,7 @@
 #!/usr/bin/env node
-import { useCompileCache } from "../runtime/compileCache.ts";
+import { useCompileCache } from "../base/runtime/compileCache.ts";
 
 useCompileCache();
-const { runProgram } = await import("../program/runProgram.ts");
+const { runProgram } = await import("../base/program/runProgram.ts");
 const { createProgram } = await import("./program.ts");
 await runProgram(createProgram());

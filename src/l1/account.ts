@@ -1,10 +1,10 @@
 import { isCallException, isError, Wallet, type BaseWallet, type TransactionReceipt } from "ethers";
 
-import { ConfigError } from "../config/configTable.ts";
-import { decryptAccount } from "../program/accountKeystore.ts";
-import { readPasswordFile } from "../program/keystore.ts";
-import { systemClock } from "../runtime/clock.ts";
-import { silentLogger } from "../runtime/logger.ts";
+import { ConfigError } from "../base/config/configTable.ts";
+import { decryptAccount } from "../base/program/accountKeystore.ts";
+import { readPasswordFile } from "../base/program/keystore.ts";
+import { systemClock } from "../base/runtime/clock.ts";
+import { silentLogger } from "../base/runtime/logger.ts";
 import { describeRevert, parseRevert } from "./revert.ts";
 import { createL1Client, type L1Client } from "./rpc/l1Client.ts";
 import { awaitReceipt, type Outcome, type Sent } from "./rpc/receipt.ts";

@@ -1,6 +1,6 @@
 import { ZeroAddress, type ErrorDescription } from "ethers";
 
-import { when } from "../runtime/when.ts";
+import { when } from "../base/runtime/when.ts";
 import { contractInterface, type ContractName } from "./contracts.ts";
 
 /** The contracts whose errors a call can return. Names of errors are unique. */

@@ -1,9 +1,9 @@
-import type { Hash } from "../crypto/hash.ts";
-import type { Confirmation } from "../lightclient/confirmation.ts";
-import { ConfigError } from "../runtime/configError.ts";
-import type { Logger } from "../runtime/logger.ts";
-import type { SwapOutcome } from "../sdk/swaps/outcome.ts";
+import type { Hash } from "../base/crypto/hash.ts";
+import { ConfigError } from "../base/runtime/configError.ts";
+import type { Logger } from "../base/runtime/logger.ts";
+import type { Confirmation } from "../protocol/lightclient/confirmation.ts";
 import type { LegState } from "../sdk/swaps/contract.ts";
+import type { SwapOutcome } from "../sdk/swaps/outcome.ts";
 import type { Epochs } from "./epochs.ts";
 import type { EscrowChain } from "./escrowChain.ts";
 import type { SwapRecord, SwapRecords } from "./records.ts";

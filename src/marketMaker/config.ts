@@ -1,7 +1,7 @@
 import { parseUnits } from "ethers/utils";
 
-import type { Hex } from "../codec/hex.ts";
-import { hexPattern } from "../codec/schemas.ts";
+import type { Hex } from "../base/codec/hex.ts";
+import { hexPattern } from "../base/codec/schemas.ts";
 import {
   FieldError,
   readConfig,
@@ -11,9 +11,9 @@ import {
   type Sources,
   type Table,
   type Values,
-} from "../config/configTable.ts";
-import { httpUrl, integer, list, optional, port, text } from "../config/fieldParsers.ts";
-import { LEASE_RELATION, SHARED_FIELDS } from "../program/sharedSettings.ts";
+} from "../base/config/configTable.ts";
+import { httpUrl, integer, list, optional, port, text } from "../base/config/fieldParsers.ts";
+import { LEASE_RELATION, SHARED_FIELDS } from "../base/program/sharedSettings.ts";
 
 const CHAINS_MAX = 16;
 const PAIRS_MAX = 256;

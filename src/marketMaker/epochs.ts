@@ -1,14 +1,14 @@
+import type { Clock } from "../base/runtime/clock.ts";
+import { messageOf } from "../base/runtime/errors.ts";
+import type { Logger } from "../base/runtime/logger.ts";
+import { retryUntilAborted, type Backoff } from "../base/runtime/retry.ts";
+import { withoutRepeats } from "../base/runtime/withoutRepeats.ts";
 import { Height } from "../protocol/scalars.ts";
-import type { Clock } from "../runtime/clock.ts";
-import { messageOf } from "../runtime/errors.ts";
-import type { Logger } from "../runtime/logger.ts";
-import { retryUntilAborted, type Backoff } from "../runtime/retry.ts";
-import { withoutRepeats } from "../runtime/withoutRepeats.ts";
 import type { Client } from "../sdk/client.ts";
 import { staleCrema } from "../sdk/service/cremaProblems.ts";
+import { HANDOVER_MS_MAX, type Swap } from "../sdk/swaps/contract.ts";
 import { EpochReader, NO_SIGNER } from "../sdk/swaps/epochReader.ts";
 import { lastHandoverBefore } from "../sdk/swaps/outcome.ts";
-import { HANDOVER_MS_MAX, type Swap } from "../sdk/swaps/contract.ts";
 import type { EscrowChain } from "./escrowChain.ts";
 
 export interface EpochsPorts {

@@ -1,14 +1,14 @@
 import { MaxUint256 } from "ethers";
 import * as z from "zod";
 
-import type { Hex } from "../codec/hex.ts";
-import { quantity } from "../codec/schemas.ts";
-import { ConfigError } from "../config/configTable.ts";
-import type { Hash } from "../crypto/hash.ts";
-import { callFor, type RpcClient } from "../http/rpcClient.ts";
-import { expectPresent } from "../runtime/assert.ts";
-import type { Clock } from "../runtime/clock.ts";
-import type { Logger } from "../runtime/logger.ts";
+import type { Hex } from "../base/codec/hex.ts";
+import { quantity } from "../base/codec/schemas.ts";
+import { ConfigError } from "../base/config/configTable.ts";
+import type { Hash } from "../base/crypto/hash.ts";
+import { callFor, type RpcClient } from "../base/http/rpcClient.ts";
+import { expectPresent } from "../base/runtime/assert.ts";
+import type { Clock } from "../base/runtime/clock.ts";
+import type { Logger } from "../base/runtime/logger.ts";
 import type { CheckpointSource } from "../sdk/l1/checkpointSource.ts";
 import { lightClientCheckpoints } from "../sdk/l1/l1Checkpoints.ts";
 import {

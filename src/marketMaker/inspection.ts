@@ -5,12 +5,12 @@ import { join } from "node:path";
 
 import { ClassicLevel } from "classic-level";
 
-import { concatBytes, toHex, type Hex } from "../codec/hex.ts";
-import { openDiskStore } from "../storage/diskStore.ts";
-import { writeFileDurably } from "../storage/durableFile.ts";
-import { checkLevelDb } from "../storage/levelDbCheck.ts";
-import { createChecksum, salvageLog, verifyTable, writesIn, type Checksum } from "../storage/levelDbFormat.ts";
-import { StoreCorruptError } from "../storage/store.ts";
+import { concatBytes, toHex, type Hex } from "../base/codec/hex.ts";
+import { openDiskStore } from "../base/storage/diskStore.ts";
+import { writeFileDurably } from "../base/storage/durableFile.ts";
+import { checkLevelDb } from "../base/storage/levelDbCheck.ts";
+import { createChecksum, salvageLog, verifyTable, writesIn, type Checksum } from "../base/storage/levelDbFormat.ts";
+import { StoreCorruptError } from "../base/storage/store.ts";
 import { ALL_RECORDS, decodeRecord } from "./records.ts";
 
 /** What one database of swap records contains. */

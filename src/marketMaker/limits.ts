@@ -1,4 +1,4 @@
-import type { Hex } from "../codec/hex.ts";
+import type { Hex } from "../base/codec/hex.ts";
 import type { MarketMakerConfig } from "./config.ts";
 
 /** The market maker rejected a request without locking anything. */

@@ -1,7 +1,7 @@
-import type { Hex } from "../codec/hex.ts";
-import type { Clock } from "../runtime/clock.ts";
-import type { Logger } from "../runtime/logger.ts";
-import type { Random } from "../runtime/random.ts";
+import type { Hex } from "../base/codec/hex.ts";
+import type { Clock } from "../base/runtime/clock.ts";
+import type { Logger } from "../base/runtime/logger.ts";
+import type { Random } from "../base/runtime/random.ts";
 import type { Client } from "../sdk/client.ts";
 import type { LegState, Swap } from "../sdk/swaps/contract.ts";
 import type { SignedQuoteRequest } from "../sdk/swaps/quote.ts";

@@ -2,11 +2,11 @@ import { readFile } from "node:fs/promises";
 
 import * as z from "zod";
 
-import { sendRequest } from "../http/request.ts";
-import type { Problems } from "../program/problems.ts";
-import { sleep, type Clock } from "../runtime/clock.ts";
-import { reasonOf } from "../runtime/errors.ts";
-import { isAborted } from "../runtime/timeLimit.ts";
+import { sendRequest } from "../base/http/request.ts";
+import type { Problems } from "../base/program/problems.ts";
+import { sleep, type Clock } from "../base/runtime/clock.ts";
+import { reasonOf } from "../base/runtime/errors.ts";
+import { isAborted } from "../base/runtime/timeLimit.ts";
 import { decimal, PRICE_DECIMALS, type PairConfig } from "./config.ts";
 
 /** Basis points in 100%. */

@@ -1,10 +1,10 @@
-import type { Hex } from "../codec/hex.ts";
-import { keccakHash, type Hash } from "../crypto/hash.ts";
+import type { Hex } from "../base/codec/hex.ts";
+import { keccakHash, type Hash } from "../base/crypto/hash.ts";
+import { expectPresent } from "../base/runtime/assert.ts";
+import type { Clock } from "../base/runtime/clock.ts";
+import type { Logger } from "../base/runtime/logger.ts";
+import type { Random } from "../base/runtime/random.ts";
 import { Height } from "../protocol/scalars.ts";
-import { expectPresent } from "../runtime/assert.ts";
-import type { Clock } from "../runtime/clock.ts";
-import type { Logger } from "../runtime/logger.ts";
-import type { Random } from "../runtime/random.ts";
 import { describeRefusal, swapId, type Swap } from "../sdk/swaps/contract.ts";
 import { isSignedByPayer, quoteHash, type QuoteSide, type SignedQuoteRequest } from "../sdk/swaps/quote.ts";
 import { isAtRisk, type Book, type Entry, type LegChains } from "./book.ts";

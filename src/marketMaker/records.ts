@@ -1,10 +1,10 @@
 import * as z from "zod";
 
-import { equalBytes, fromHex, isHex, toHex } from "../codec/hex.ts";
-import { hashBytes, keccakHash, type Hash } from "../crypto/hash.ts";
+import { equalBytes, fromHex, isHex, toHex } from "../base/codec/hex.ts";
+import { hashBytes, keccakHash, type Hash } from "../base/crypto/hash.ts";
+import { put, type Range, type Store } from "../base/storage/store.ts";
 import { swapId, type Swap } from "../sdk/swaps/contract.ts";
 import { parseSwap, swapToJson } from "../sdk/swaps/quote.ts";
-import { put, type Range, type Store } from "../storage/store.ts";
 
 /** The part of a swap's state that cannot be recovered from the chains. */
 export interface SwapRecord {

@@ -1,10 +1,10 @@
 import type { BaseWallet } from "ethers";
 
-import type { Hex } from "../codec/hex.ts";
-import { quantity } from "../codec/schemas.ts";
-import { callFor, isRpcError, RpcRefusedError, type Rpc } from "../http/rpcClient.ts";
+import type { Hex } from "../base/codec/hex.ts";
+import { quantity } from "../base/codec/schemas.ts";
+import { callFor, isRpcError, RpcRefusedError, type Rpc } from "../base/http/rpcClient.ts";
+import type { Logger } from "../base/runtime/logger.ts";
 import { faultOf, type RpcFault } from "../l1/rpc/rpcErrors.ts";
-import type { Logger } from "../runtime/logger.ts";
 import { withGasMargin } from "../sdk/swaps/contract.ts";
 
 export interface Call {

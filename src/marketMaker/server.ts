@@ -1,11 +1,11 @@
 import { formatUnits } from "ethers";
 import type { FastifyInstance, FastifyReply } from "fastify";
 
-import { allowCrossOrigin } from "../http/crossOrigin.ts";
-import { sendProblemDetails } from "../http/problemDetails.ts";
-import { limitRate } from "../http/rateLimit.ts";
-import { createServer } from "../http/server.ts";
-import type { Logger } from "../runtime/logger.ts";
+import { allowCrossOrigin } from "../base/http/crossOrigin.ts";
+import { sendProblemDetails } from "../base/http/problemDetails.ts";
+import { limitRate } from "../base/http/rateLimit.ts";
+import { createServer } from "../base/http/server.ts";
+import type { Logger } from "../base/runtime/logger.ts";
 import type { Swap } from "../sdk/swaps/contract.ts";
 import { parseQuoteRequest, swapToJson, type SignedQuoteRequest } from "../sdk/swaps/quote.ts";
 import { PRICE_DECIMALS, type PairConfig } from "./config.ts";

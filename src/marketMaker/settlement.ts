@@ -1,11 +1,11 @@
+import { expectPresent } from "../base/runtime/assert.ts";
+import type { Clock } from "../base/runtime/clock.ts";
+import type { Logger } from "../base/runtime/logger.ts";
+import { backoffMs, type Backoff } from "../base/runtime/retry.ts";
 import * as HandoverIndex from "../protocol/HandoverIndex.ts";
-import { expectPresent } from "../runtime/assert.ts";
-import type { Clock } from "../runtime/clock.ts";
-import type { Logger } from "../runtime/logger.ts";
-import { backoffMs, type Backoff } from "../runtime/retry.ts";
 import type { Client } from "../sdk/client.ts";
-import { proveClosed, provePublished, type SwapOutcome } from "../sdk/swaps/outcome.ts";
 import { describeRefusal, type LegState } from "../sdk/swaps/contract.ts";
+import { proveClosed, provePublished, type SwapOutcome } from "../sdk/swaps/outcome.ts";
 import { swapToJson } from "../sdk/swaps/quote.ts";
 import { isAtRisk, type Book, type Entry } from "./book.ts";
 import type { Epochs } from "./epochs.ts";

@@ -1,8 +1,8 @@
 import { formatEther, formatUnits } from "ethers";
 import type { FastifyInstance } from "fastify";
 
-import { HealthAnswers, reportsFromStatus } from "../http/health.ts";
-import { createServer } from "../http/server.ts";
+import { HealthAnswers, reportsFromStatus } from "../base/http/health.ts";
+import { createServer } from "../base/http/server.ts";
 import type { PairConfig } from "./config.ts";
 import type { EscrowChain } from "./escrowChain.ts";
 import type { MarketMaker } from "./marketMaker.ts";

@@ -1,4 +1,4 @@
-import { expectPresent } from "../runtime/assert.ts";
+import { expectPresent } from "../base/runtime/assert.ts";
 import type { EndCall } from "./nextSteps.ts";
 
 /** One way to prove a swap's outcome to an escrow. */

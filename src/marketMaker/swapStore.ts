@@ -4,13 +4,13 @@ import { join } from "node:path";
 
 import { ClassicLevel } from "classic-level";
 
-import { fromHex, type Hex } from "../codec/hex.ts";
-import { expectPresent } from "../runtime/assert.ts";
-import type { Logger } from "../runtime/logger.ts";
-import { openDiskStore } from "../storage/diskStore.ts";
-import { writeFileDurably } from "../storage/durableFile.ts";
-import { lockPath } from "../storage/lock.ts";
-import { put, type Store } from "../storage/store.ts";
+import { fromHex, type Hex } from "../base/codec/hex.ts";
+import { expectPresent } from "../base/runtime/assert.ts";
+import type { Logger } from "../base/runtime/logger.ts";
+import { openDiskStore } from "../base/storage/diskStore.ts";
+import { writeFileDurably } from "../base/storage/durableFile.ts";
+import { lockPath } from "../base/storage/lock.ts";
+import { put, type Store } from "../base/storage/store.ts";
 import { inspect, type Inspection } from "./inspection.ts";
 
 /** The market maker does not quote while this file exists. */

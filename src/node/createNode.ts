@@ -2,10 +2,10 @@ import { existsSync, statSync } from "node:fs";
 
 import { Registry } from "@prometheus-io/client";
 
-import { ConfigError } from "../config/configTable.ts";
+import { ConfigError } from "../base/config/configTable.ts";
+import { toError } from "../base/runtime/errors.ts";
 import { readAddressBook } from "../l1/deployment/addressBook.ts";
 import { checkDeployment, readClusterFile } from "../l1/deployment/clusterFile.ts";
-import { toError } from "../runtime/errors.ts";
 import type { NodeConfig } from "./setup/nodeConfig.ts";
 import { isDatabaseDamage, setAside } from "./setup/openStorage.ts";
 import type { NodePorts, Role } from "./startup/context.ts";

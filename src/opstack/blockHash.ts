@@ -1,9 +1,9 @@
 import * as z from "zod";
 
-import { fromHex } from "../codec/hex.ts";
-import { encodeRlp, rlpInteger, type RlpValue } from "../codec/rlp.ts";
-import { hashBytes, keccak256, keccakHash, type Hash } from "../crypto/hash.ts";
-import { hexText, quantity } from "../codec/schemas.ts";
+import { fromHex } from "../base/codec/hex.ts";
+import { encodeRlp, rlpInteger, type RlpValue } from "../base/codec/rlp.ts";
+import { hexText, quantity } from "../base/codec/schemas.ts";
+import { hashBytes, keccak256, keccakHash, type Hash } from "../base/crypto/hash.ts";
 import type { Payload } from "./payload.ts";
 
 const hex = hexText();

@@ -1,6 +1,6 @@
 import type { FastifyInstance } from "fastify";
 
-import { HealthAnswers, type HealthReports } from "../http/health.ts";
+import { HealthAnswers, type HealthReports } from "../base/http/health.ts";
 
 /** All programs for the OP Stack have the same routes. One on a public port may leave out its status. */
 export function addHealthRoutes(app: FastifyInstance, reports: HealthReports): void {

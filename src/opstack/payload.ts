@@ -2,9 +2,9 @@ import { constants, deflateRawSync, inflateRawSync } from "node:zlib";
 
 import * as z from "zod";
 
-import type { Hex } from "../codec/hex.ts";
-import { hexText, quantity64 } from "../codec/schemas.ts";
-import { toHash, type Hash } from "../crypto/hash.ts";
+import type { Hex } from "../base/codec/hex.ts";
+import { hexText, quantity64 } from "../base/codec/schemas.ts";
+import { toHash, type Hash } from "../base/crypto/hash.ts";
 
 /** Maximum size of a payload as JSON. A 60-million-gas block full of calldata takes about half of this. */
 export const PAYLOAD_JSON_BYTES_MAX = 16 * 1024 * 1024;

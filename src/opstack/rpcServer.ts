@@ -1,11 +1,11 @@
 import type { FastifyInstance } from "fastify";
 import * as z from "zod";
 
-import { RpcRefusedError, RpcUnavailableError, type RpcClient } from "../http/rpcClient.ts";
-import type { Call, CallOptions } from "../http/rpcEndpoint.ts";
-import { systemClock, type Clock } from "../runtime/clock.ts";
-import type { Logger } from "../runtime/logger.ts";
-import { timeLimit } from "../runtime/timeLimit.ts";
+import { RpcRefusedError, RpcUnavailableError, type RpcClient } from "../base/http/rpcClient.ts";
+import type { Call, CallOptions } from "../base/http/rpcEndpoint.ts";
+import { systemClock, type Clock } from "../base/runtime/clock.ts";
+import type { Logger } from "../base/runtime/logger.ts";
+import { timeLimit } from "../base/runtime/timeLimit.ts";
 
 export interface Answer {
   readonly result: unknown;

@@ -1,8 +1,8 @@
 import type * as z from "zod";
 
-import { displayUrl, urlBelow } from "../http/httpAddress.ts";
-import { sendRequest } from "../http/request.ts";
-import { messageOf } from "../runtime/errors.ts";
+import { displayUrl, urlBelow } from "../base/http/httpAddress.ts";
+import { sendRequest } from "../base/http/request.ts";
+import { messageOf } from "../base/runtime/errors.ts";
 
 const ANSWER_BYTES_MAX = 64 * 1024;
 

@@ -1,6 +1,6 @@
-import type { Reader } from "../codec/reader.ts";
-import type { Writer } from "../codec/writer.ts";
-import { SIGNATURE_BYTES, type Bls } from "../crypto/bls.ts";
+import type { Reader } from "../base/codec/reader.ts";
+import type { Writer } from "../base/codec/writer.ts";
+import { SIGNATURE_BYTES, type Bls } from "../base/crypto/bls.ts";
 import * as Committee from "./Committee.ts";
 import type { Domain } from "./Domain.ts";
 import * as Vote from "./Vote.ts";

@@ -1,7 +1,7 @@
 import { z } from "zod";
 
-import { canonicalJson } from "../codec/canonicalJson.ts";
-import { keccakHash, type Hash } from "../crypto/hash.ts";
+import { canonicalJson } from "../base/codec/canonicalJson.ts";
+import { keccakHash, type Hash } from "../base/crypto/hash.ts";
 import { SEATS_MAX } from "./Committee.ts";
 
 /** The limits of a block. */

@@ -1,9 +1,9 @@
 import { bytesToNumberBE, numberToBytesBE } from "@noble/curves/utils.js";
 
-import { keyHash } from "../crypto/bls.ts";
-import { hashBytes, hashFromBytes, keccakHash, type Hash } from "../crypto/hash.ts";
-import { wordOf } from "../crypto/typedData.ts";
-import { assert } from "../runtime/assert.ts";
+import { keyHash } from "../base/crypto/bls.ts";
+import { hashBytes, hashFromBytes, keccakHash, type Hash } from "../base/crypto/hash.ts";
+import { wordOf } from "../base/crypto/typedData.ts";
+import { assert } from "../base/runtime/assert.ts";
 import { ValidatorId, type CommitteeId } from "./scalars.ts";
 
 /** With more seats, a block could need more than 255 shards. */

@@ -1,6 +1,6 @@
-import type { Hex } from "../codec/hex.ts";
-import type { Hash } from "../crypto/hash.ts";
-import { hashStruct, type StructType } from "../crypto/typedData.ts";
+import type { Hex } from "../base/codec/hex.ts";
+import type { Hash } from "../base/crypto/hash.ts";
+import { hashStruct, type StructType } from "../base/crypto/typedData.ts";
 
 /** The EIP-712 domain of all signatures. A signature is valid only for one `StakeTable`, one L1 and one genesis. */
 export interface Domain {

@@ -1,5 +1,5 @@
-import type { Reader } from "../codec/reader.ts";
-import type { Writer } from "../codec/writer.ts";
+import type { Reader } from "../base/codec/reader.ts";
+import type { Writer } from "../base/codec/writer.ts";
 import * as Resume from "./Resume.ts";
 import type { CommitteeId, ValidatorId } from "./scalars.ts";
 import * as Vote from "./Vote.ts";

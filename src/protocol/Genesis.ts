@@ -1,5 +1,5 @@
-import { hashFromBytes, ZERO_HASH, type Hash } from "../crypto/hash.ts";
-import * as merkle from "../crypto/merkle.ts";
+import { hashFromBytes, ZERO_HASH, type Hash } from "../base/crypto/hash.ts";
+import * as merkle from "../base/crypto/merkle.ts";
 import * as ClusterConfig from "./ClusterConfig.ts";
 import * as Header from "./Header.ts";
 import { EMPTY_NAMESPACES } from "./NamespaceTable.ts";

@@ -1,7 +1,7 @@
-import { concatBytes } from "../codec/hex.ts";
-import { hashBytes, keccakHash, toHash, type Hash } from "../crypto/hash.ts";
-import { sizedRoot } from "../crypto/merkle.ts";
-import { wordOf } from "../crypto/typedData.ts";
+import { concatBytes } from "../base/codec/hex.ts";
+import { hashBytes, keccakHash, toHash, type Hash } from "../base/crypto/hash.ts";
+import { sizedRoot } from "../base/crypto/merkle.ts";
+import { wordOf } from "../base/crypto/typedData.ts";
 import { NamespaceId, U64_MAX, type Height } from "./scalars.ts";
 import * as Transaction from "./Transaction.ts";
 

@@ -1,7 +1,7 @@
-import type { Reader } from "../codec/reader.ts";
-import type { Writer } from "../codec/writer.ts";
-import { hashBytes, hashFromBytes, type Hash } from "../crypto/hash.ts";
-import { hashStruct, type StructType } from "../crypto/typedData.ts";
+import type { Reader } from "../base/codec/reader.ts";
+import type { Writer } from "../base/codec/writer.ts";
+import { hashBytes, hashFromBytes, type Hash } from "../base/crypto/hash.ts";
+import { hashStruct, type StructType } from "../base/crypto/typedData.ts";
 import { CommitteeId, Epoch, Height, NO_COMMITTEE, View } from "./scalars.ts";
 
 /** The header of a block. Its EIP-712 struct hash is the block hash. */

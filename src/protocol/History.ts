@@ -1,5 +1,5 @@
-import { hashBytes, hashFromBytes, type Hash } from "../crypto/hash.ts";
-import * as merkle from "../crypto/merkle.ts";
+import { hashBytes, hashFromBytes, type Hash } from "../base/crypto/hash.ts";
+import * as merkle from "../base/crypto/merkle.ts";
 
 /**
  * The frontier of the Merkle tree over all block hashes, from which its root can be computed, and to which a block can be appended. A

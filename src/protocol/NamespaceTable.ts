@@ -1,9 +1,9 @@
-import { concatBytes } from "../codec/hex.ts";
-import type { Reader } from "../codec/reader.ts";
-import type { Writer } from "../codec/writer.ts";
-import { hashBytes, hashFromBytes, type Hash } from "../crypto/hash.ts";
-import * as merkle from "../crypto/merkle.ts";
-import { wordOf } from "../crypto/typedData.ts";
+import { concatBytes } from "../base/codec/hex.ts";
+import type { Reader } from "../base/codec/reader.ts";
+import type { Writer } from "../base/codec/writer.ts";
+import { hashBytes, hashFromBytes, type Hash } from "../base/crypto/hash.ts";
+import * as merkle from "../base/crypto/merkle.ts";
+import { wordOf } from "../base/crypto/typedData.ts";
 import { NamespaceId } from "./scalars.ts";
 
 /** One namespace of a block. */

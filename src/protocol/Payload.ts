@@ -1,7 +1,7 @@
-import { decodeAll, DecodeError, type DecodeFault, type Reader } from "../codec/reader.ts";
-import { Writer } from "../codec/writer.ts";
-import { hashBytes, hashFromBytes, type Hash } from "../crypto/hash.ts";
-import * as Merkle from "../crypto/merkle.ts";
+import { decodeAll, DecodeError, type DecodeFault, type Reader } from "../base/codec/reader.ts";
+import { Writer } from "../base/codec/writer.ts";
+import { hashBytes, hashFromBytes, type Hash } from "../base/crypto/hash.ts";
+import * as Merkle from "../base/crypto/merkle.ts";
 import type { BlockLimits } from "./ClusterConfig.ts";
 import * as HandoverIndex from "./HandoverIndex.ts";
 import type * as NamespaceTable from "./NamespaceTable.ts";

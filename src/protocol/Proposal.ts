@@ -1,6 +1,6 @@
-import type { Reader } from "../codec/reader.ts";
-import type { Writer } from "../codec/writer.ts";
-import { SIGNATURE_BYTES } from "../crypto/bls.ts";
+import type { Reader } from "../base/codec/reader.ts";
+import type { Writer } from "../base/codec/writer.ts";
+import { SIGNATURE_BYTES } from "../base/crypto/bls.ts";
 import type { SignatureCheck } from "./Certificate.ts";
 import type * as Committee from "./Committee.ts";
 import type { Domain } from "./Domain.ts";

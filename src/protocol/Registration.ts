@@ -1,7 +1,7 @@
-import type { Hex } from "../codec/hex.ts";
-import { keyHash, type Bls } from "../crypto/bls.ts";
-import type { Hash } from "../crypto/hash.ts";
-import { hashStruct, signingDigest, type StructType } from "../crypto/typedData.ts";
+import type { Hex } from "../base/codec/hex.ts";
+import { keyHash, type Bls } from "../base/crypto/bls.ts";
+import type { Hash } from "../base/crypto/hash.ts";
+import { hashStruct, signingDigest, type StructType } from "../base/crypto/typedData.ts";
 import { separator, type Domain } from "./Domain.ts";
 
 /** The message of a proof of possession. It names the account, so that nobody else can use the proof. */

@@ -1,7 +1,7 @@
-import { concatBytes } from "../codec/hex.ts";
-import { Writer } from "../codec/writer.ts";
-import { hashBytes, hashFromBytes, keccakHash, type Hash } from "../crypto/hash.ts";
-import { leafHash } from "../crypto/merkle.ts";
+import { concatBytes } from "../base/codec/hex.ts";
+import { Writer } from "../base/codec/writer.ts";
+import { hashBytes, hashFromBytes, keccakHash, type Hash } from "../base/crypto/hash.ts";
+import { leafHash } from "../base/crypto/merkle.ts";
 import { type NamespaceId } from "./scalars.ts";
 
 /**

@@ -1,8 +1,8 @@
-import type { Reader } from "../codec/reader.ts";
-import type { Writer } from "../codec/writer.ts";
-import { SIGNATURE_BYTES } from "../crypto/bls.ts";
-import { hashBytes, hashFromBytes, type Hash } from "../crypto/hash.ts";
-import { hashStruct, signingDigest, type StructType } from "../crypto/typedData.ts";
+import type { Reader } from "../base/codec/reader.ts";
+import type { Writer } from "../base/codec/writer.ts";
+import { SIGNATURE_BYTES } from "../base/crypto/bls.ts";
+import { hashBytes, hashFromBytes, type Hash } from "../base/crypto/hash.ts";
+import { hashStruct, signingDigest, type StructType } from "../base/crypto/typedData.ts";
 import { separator, type Domain } from "./Domain.ts";
 import { Epoch, View } from "./scalars.ts";
 

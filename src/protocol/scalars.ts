@@ -1,4 +1,4 @@
-import { assert } from "../runtime/assert.ts";
+import { assert } from "../base/runtime/assert.ts";
 
 declare const scalarBrand: unique symbol;
 type Scalar<Name extends string> = bigint & { readonly [scalarBrand]: Name };

@@ -1,9 +1,9 @@
 import type * as z from "zod";
 
-import type { ProblemCode } from "../api/problemKinds.ts";
+import { assert } from "../base/runtime/assert.ts";
+import { systemClock } from "../base/runtime/clock.ts";
+import type { ProblemCode } from "../protocol/api/problemKinds.ts";
 import { Height, type NamespaceId } from "../protocol/scalars.ts";
-import { assert } from "../runtime/assert.ts";
-import { systemClock } from "../runtime/clock.ts";
 import { createBlockWaiters, type OpenStream } from "./blocks/blockWaiter.ts";
 import { followBlocks, followNamespace, type Follower } from "./blocks/follow.ts";
 import { heightAt } from "./blocks/heightAt.ts";
@@ -45,7 +45,7 @@ export async function createClient(options: ClientOptions): Promise<Client> {
     epochLength: network.epochLength,
     committees: cachedCommittees(options.committees, clock, limits.trustAgeMs),
     ask: committeeRequests(transport),
-    bls: options.bls ?? (await import("../crypto/blsNoble.ts")).nobleBls,
+    bls: options.bls ?? (await import("../base/crypto/blsNoble.ts")).nobleBls,
     nowMs: () => clock.wallMs(),
   });
   const openStream = options.openStream === null ? undefined : (options.openStream ?? globalStream());

@@ -1,5 +1,5 @@
-import type { Clock } from "../runtime/clock.ts";
-import { withTimeout } from "../runtime/timeLimit.ts";
+import type { Clock } from "../base/runtime/clock.ts";
+import { withTimeout } from "../base/runtime/timeLimit.ts";
 import { TimeoutError } from "./errors.ts";
 
 export interface CallOptions {

@@ -1,9 +1,9 @@
-import type { ProblemCode } from "../api/problemKinds.ts";
-import type { Problem } from "../api/views.ts";
-import { toJson } from "../codec/json.ts";
-import type { Hash } from "../crypto/hash.ts";
-import { displayUrl } from "../http/httpAddress.ts";
-import type { ConfirmationFault } from "../lightclient/confirmation.ts";
+import { toJson } from "../base/codec/json.ts";
+import type { Hash } from "../base/crypto/hash.ts";
+import { displayUrl } from "../base/http/httpAddress.ts";
+import type { ProblemCode } from "../protocol/api/problemKinds.ts";
+import type { Problem } from "../protocol/api/views.ts";
+import type { ConfirmationFault } from "../protocol/lightclient/confirmation.ts";
 import type { CommitteeId, Epoch, Height } from "../protocol/scalars.ts";
 
 /** Base class of all SDK errors with an external cause. Compare `name` if two copies of the SDK may be loaded. */

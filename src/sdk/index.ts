@@ -32,7 +32,7 @@ export {
   type KeyFileSource,
 } from "../l1/lightClient/installation.ts";
 export type { AdoptArguments, LearnArguments } from "../l1/lightClient/remoteLightClient.ts";
-export { confirmedTransaction, type ConfirmedTransaction, type FinalBlock } from "../lightclient/l1Proofs.ts";
+export { confirmedTransaction, type ConfirmedTransaction, type FinalBlock } from "../protocol/lightclient/l1Proofs.ts";
 export {
   CheckpointsUnknownError,
   type CheckpointOnL1,
@@ -76,17 +76,17 @@ export {
   type VerificationFault,
 } from "./errors.ts";
 export { CommitteeId, Epoch, Height, NamespaceId, ValidatorId, View } from "../protocol/scalars.ts";
-export type { Hash } from "../crypto/hash.ts";
-export { toHash } from "../crypto/hash.ts";
-export type { Hex } from "../codec/hex.ts";
-export { fromHex, toHex } from "../codec/hex.ts";
+export type { Hash } from "../base/crypto/hash.ts";
+export { toHash } from "../base/crypto/hash.ts";
+export type { Hex } from "../base/codec/hex.ts";
+export { fromHex, toHex } from "../base/codec/hex.ts";
 export type { Header } from "../protocol/Header.ts";
-export type { Extent, FinalizationQuery } from "../api/history.ts";
-export type { Confirmation } from "../lightclient/confirmation.ts";
-export type { FinalizedHeader } from "../lightclient/finalizedHeader.ts";
-export * as Statement from "../rollup/Statement.ts";
-export * as WithSequencer from "../rollup/withSequencer.ts";
-export * as WithoutSequencer from "../rollup/withoutSequencer.ts";
+export type { Extent, FinalizationQuery } from "../protocol/api/history.ts";
+export type { Confirmation } from "../protocol/lightclient/confirmation.ts";
+export type { FinalizedHeader } from "../protocol/lightclient/finalizedHeader.ts";
+export * as Statement from "../protocol/rollup/Statement.ts";
+export * as WithSequencer from "../protocol/rollup/withSequencer.ts";
+export * as WithoutSequencer from "../protocol/rollup/withoutSequencer.ts";
 export {
   after,
   InputError,
@@ -96,4 +96,4 @@ export {
   type L1Entry,
   type Outage,
   type Position,
-} from "../rollup/input.ts";
+} from "../protocol/rollup/input.ts";

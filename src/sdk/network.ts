@@ -1,5 +1,5 @@
-import { fromHex, toHex } from "../codec/hex.ts";
-import { toHash } from "../crypto/hash.ts";
+import { fromHex, toHex } from "../base/codec/hex.ts";
+import { toHash } from "../base/crypto/hash.ts";
 import type { Client, ClientOptions } from "./client.ts";
 import { createClient } from "./createClient.ts";
 import { l1Committees } from "./l1/l1Committees.ts";

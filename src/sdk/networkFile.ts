@@ -2,10 +2,10 @@ import { readFileSync } from "node:fs";
 
 import * as z from "zod";
 
-import { createNativeBls } from "../crypto/blsNative.ts";
+import { createNativeBls } from "../base/crypto/blsNative.ts";
+import { messageOf } from "../base/runtime/errors.ts";
+import { SetupError } from "../base/runtime/exitCode.ts";
 import { addressBookIn, type AddressBook } from "../l1/deployment/addressBook.ts";
-import { messageOf } from "../runtime/errors.ts";
-import { SetupError } from "../runtime/exitCode.ts";
 import type { Client } from "./client.ts";
 import { clientFromNetwork, type NetworkClientOptions } from "./network.ts";
 

@@ -1,7 +1,6 @@
 import type { Provider } from "ethers";
 
-import type { FinalizationQuery } from "../api/history.ts";
-import type { Hash } from "../crypto/hash.ts";
+import type { Hash } from "../base/crypto/hash.ts";
 import { installArguments, type InstallArguments, type KeyFile } from "../l1/lightClient/installation.ts";
 import {
   adoptArguments,
@@ -11,9 +10,10 @@ import {
   type LearnArguments,
 } from "../l1/lightClient/remoteLightClient.ts";
 import type { L1Request } from "../l1/lightClient/storageProof.ts";
-import * as Checkpoint from "../lightclient/checkpoint.ts";
-import * as L1Proofs from "../lightclient/l1Proofs.ts";
+import type { FinalizationQuery } from "../protocol/api/history.ts";
 import type { Header } from "../protocol/Header.ts";
+import * as Checkpoint from "../protocol/lightclient/checkpoint.ts";
+import * as L1Proofs from "../protocol/lightclient/l1Proofs.ts";
 import type { CommitteeId, Height } from "../protocol/scalars.ts";
 import type { Client } from "./client.ts";
 import { SdkError } from "./errors.ts";

@@ -8,12 +8,12 @@
  */
 import { Agent, request } from "node:http";
 
-import { percentile, watchChain } from "../../src/localnet/chainWatch.ts";
-import type { LocalNetwork } from "../../src/localnet/network.ts";
-import { VALIDATORS_MAX, VALIDATORS_MIN } from "../../src/localnet/options.ts";
-import { whole } from "../../src/program/options.ts";
-import { sleep, systemClock } from "../../src/runtime/clock.ts";
-import { systemRandom } from "../../src/runtime/random.ts";
+import { percentile, watchChain } from "../../localnet/chainWatch.ts";
+import type { LocalNetwork } from "../../localnet/network.ts";
+import { VALIDATORS_MAX, VALIDATORS_MIN } from "../../localnet/options.ts";
+import { whole } from "../../src/base/program/options.ts";
+import { sleep, systemClock } from "../../src/base/runtime/clock.ts";
+import { systemRandom } from "../../src/base/runtime/random.ts";
 import { commandLine, positive } from "../support/commandLine.ts";
 import { onNetwork, UNLIMITED } from "./onNetwork.ts";
 import { payloadName, payloadSize, transactionBytes } from "./payloads.ts";

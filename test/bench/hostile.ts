@@ -16,18 +16,18 @@ import { fileURLToPath } from "node:url";
 
 import { InvalidArgumentError } from "commander";
 
-import { toHex } from "../../src/codec/hex.ts";
-import { createNativeBls } from "../../src/crypto/blsNative.ts";
-import { percentile } from "../../src/localnet/chainWatch.ts";
-import type { LocalNetwork } from "../../src/localnet/network.ts";
-import { untilValidatorReady, type LocalValidator } from "../../src/localnet/validators.ts";
-import { peerIdFromKey } from "../../src/network/transport.ts";
+import { percentile } from "../../localnet/chainWatch.ts";
+import type { LocalNetwork } from "../../localnet/network.ts";
+import { untilValidatorReady, type LocalValidator } from "../../localnet/validators.ts";
+import { toHex } from "../../src/base/codec/hex.ts";
+import { createNativeBls } from "../../src/base/crypto/blsNative.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
+import { sleep, systemClock } from "../../src/base/runtime/clock.ts";
+import { systemRandom } from "../../src/base/runtime/random.ts";
 import { requestHealth } from "../../src/node/admin/adminClient.ts";
+import { peerIdFromKey } from "../../src/node/network/transport.ts";
 import { readKeys } from "../../src/node/setup/identity.ts";
 import { NamespaceId } from "../../src/protocol/scalars.ts";
-import { expectPresent } from "../../src/runtime/assert.ts";
-import { sleep, systemClock } from "../../src/runtime/clock.ts";
-import { systemRandom } from "../../src/runtime/random.ts";
 import type { Client } from "../../src/sdk/client.ts";
 import { SdkError, TimeoutError } from "../../src/sdk/errors.ts";
 import { commandLine, list, positive } from "../support/commandLine.ts";

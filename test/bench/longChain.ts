@@ -1,14 +1,17 @@
 import { join } from "node:path";
 
-import { openPayloadFiles } from "../../src/chain/payloadFiles.ts";
-import { createNativeBls } from "../../src/crypto/blsNative.ts";
-import { equalBytes } from "../../src/codec/hex.ts";
-import type { Hash } from "../../src/crypto/hash.ts";
-import { disperse } from "../../src/dispersal/dispersal.ts";
-import { ChainStore } from "../../src/chain/chainStore.ts";
-import { shardLayout } from "../../src/dispersal/shardLayout.ts";
+import { equalBytes } from "../../src/base/codec/hex.ts";
+import { createNativeBls } from "../../src/base/crypto/blsNative.ts";
+import type { Hash } from "../../src/base/crypto/hash.ts";
+import { systemRandom } from "../../src/base/runtime/random.ts";
+import { openDiskStore } from "../../src/base/storage/diskStore.ts";
+import { nodeFileSystem } from "../../src/base/storage/nodeFileSystem.ts";
+import { ChainStore } from "../../src/node/chain/chainStore.ts";
+import { openPayloadFiles } from "../../src/node/chain/payloadFiles.ts";
 import * as ClusterConfig from "../../src/protocol/ClusterConfig.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
+import { disperse } from "../../src/protocol/dispersal/dispersal.ts";
+import { shardLayout } from "../../src/protocol/dispersal/shardLayout.ts";
 import type { Domain } from "../../src/protocol/Domain.ts";
 import * as Epochs from "../../src/protocol/Epochs.ts";
 import * as Genesis from "../../src/protocol/Genesis.ts";
@@ -19,9 +22,6 @@ import * as Payload from "../../src/protocol/Payload.ts";
 import { CommitteeId, Epoch, Height, NamespaceId, NO_COMMITTEE, View } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
 import * as Vote from "../../src/protocol/Vote.ts";
-import { systemRandom } from "../../src/runtime/random.ts";
-import { openDiskStore } from "../../src/storage/diskStore.ts";
-import { nodeFileSystem } from "../../src/storage/nodeFileSystem.ts";
 import { certificateOf } from "../support/certificateOf.ts";
 
 /** Describes a pregenerated chain. A quorum signs every block with the members' real keys. */

@@ -1,7 +1,7 @@
 import { createServer } from "node:http";
 import { buffer } from "node:stream/consumers";
 
-import { QUESTIONS_PATH } from "../../src/api/wire.ts";
+import { QUESTIONS_PATH } from "../../src/protocol/api/wire.ts";
 
 /** How one gateway lies. */
 export type Lie = (truth: Uint8Array) => Uint8Array | undefined;

@@ -8,11 +8,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { keccak256, keccakHash } from "../../src/crypto/hash.ts";
-import { createTlsTransport } from "../../src/network/tlsTransport.ts";
-import { toPeerId } from "../../src/network/transport.ts";
-import { nodeFileSystem } from "../../src/storage/nodeFileSystem.ts";
-import { WriteAheadLog } from "../../src/storage/writeAheadLog.ts";
+import { keccak256, keccakHash } from "../../src/base/crypto/hash.ts";
+import { nodeFileSystem } from "../../src/base/storage/nodeFileSystem.ts";
+import { WriteAheadLog } from "../../src/base/storage/writeAheadLog.ts";
+import { createTlsTransport } from "../../src/node/network/tlsTransport.ts";
+import { toPeerId } from "../../src/node/network/transport.ts";
 import { commandLine } from "../support/commandLine.ts";
 
 const GENESIS = keccakHash(Buffer.from("bench"));

@@ -1,9 +1,9 @@
-import { createLayout } from "../../src/localnet/layout.ts";
-import { bringUp, type BringUp, type LocalNetwork } from "../../src/localnet/network.ts";
-import { createProcesses } from "../../src/localnet/processes.ts";
-import { createProgress } from "../../src/localnet/progress.ts";
+import { createLayout } from "../../localnet/layout.ts";
+import { bringUp, type BringUp, type LocalNetwork } from "../../localnet/network.ts";
+import { createProcesses } from "../../localnet/processes.ts";
+import { createProgress } from "../../localnet/progress.ts";
+import { sleep, systemClock } from "../../src/base/runtime/clock.ts";
 import type { ClusterConfig } from "../../src/protocol/ClusterConfig.ts";
-import { sleep, systemClock } from "../../src/runtime/clock.ts";
 
 const EPOCH_BLOCKS = 1_000;
 const POLL_MS = 100;

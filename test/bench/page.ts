@@ -8,13 +8,13 @@
  */
 import { z } from "zod";
 
-import * as Wire from "../../src/api/wire.ts";
-import { nobleBls } from "../../src/crypto/blsNoble.ts";
-import { percentile } from "../../src/localnet/chainWatch.ts";
-import type { LocalNetwork } from "../../src/localnet/network.ts";
+import { percentile } from "../../localnet/chainWatch.ts";
+import type { LocalNetwork } from "../../localnet/network.ts";
+import { nobleBls } from "../../src/base/crypto/blsNoble.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
+import * as Wire from "../../src/protocol/api/wire.ts";
 import { SEATS_MAX } from "../../src/protocol/Committee.ts";
 import { ValidatorId } from "../../src/protocol/scalars.ts";
-import { expectPresent } from "../../src/runtime/assert.ts";
 import { startBrowser, type Browser } from "../page/browser.ts";
 import { finalize, forgeResponses } from "../page/forgery.ts";
 import { commandLine, positive } from "../support/commandLine.ts";

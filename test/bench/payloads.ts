@@ -1,6 +1,6 @@
 import { InvalidArgumentError } from "commander";
 
-import { expectPresent } from "../../src/runtime/assert.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
 
 const SIZES: ReadonlyMap<string, number> = new Map([
   ["0", 0],

@@ -2,23 +2,23 @@
  * Measures how fast a client reads and verifies a sparse namespace on a pregenerated chain. The client and the gateway
  * share one process.
  */
-import { NO_PLACE, type PayloadReader } from "../../src/chain/payloadFiles.ts";
-import { createNativeBls } from "../../src/crypto/blsNative.ts";
-import { Archive } from "../../src/gateway/archive.ts";
-import { Follower } from "../../src/gateway/follower.ts";
-import { createApi } from "../../src/gateway/http/server.ts";
-import type { NodeUpdate, NodeLink } from "../../src/gateway/link.ts";
-import { createQueries } from "../../src/gateway/queries.ts";
+import { createNativeBls } from "../../src/base/crypto/blsNative.ts";
+import { systemClock } from "../../src/base/runtime/clock.ts";
+import { silentLogger } from "../../src/base/runtime/logger.ts";
+import { systemRandom } from "../../src/base/runtime/random.ts";
+import { NO_PLACE, type PayloadReader } from "../../src/node/chain/payloadFiles.ts";
+import { Archive } from "../../src/node/gateway/archive.ts";
+import { Follower } from "../../src/node/gateway/follower.ts";
+import { createApi } from "../../src/node/gateway/http/server.ts";
+import type { NodeUpdate, NodeLink } from "../../src/node/gateway/link.ts";
+import { createQueries } from "../../src/node/gateway/queries.ts";
 import * as Header from "../../src/protocol/Header.ts";
 import * as Payload from "../../src/protocol/Payload.ts";
 import { Height, NamespaceId } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
-import { systemClock } from "../../src/runtime/clock.ts";
-import { silentLogger } from "../../src/runtime/logger.ts";
-import { systemRandom } from "../../src/runtime/random.ts";
 import { createClient } from "../../src/sdk/createClient.ts";
 import { pinnedCommittees } from "../../src/sdk/trust/committees.ts";
-import { memoryNode } from "../gateway/http/memoryNode.ts";
+import { memoryNode } from "../node/gateway/http/memoryNode.ts";
 import { Chain, config, domain, EPOCH_LENGTH, genesis, makeCommittee } from "../support/chain.ts";
 import { commandLine, positive } from "../support/commandLine.ts";
 

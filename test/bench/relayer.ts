@@ -12,8 +12,8 @@
 import { readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 
-import { percentile } from "../../src/localnet/chainWatch.ts";
-import { whole } from "../../src/program/options.ts";
+import { percentile } from "../../localnet/chainWatch.ts";
+import { whole } from "../../src/base/program/options.ts";
 import { redisServerPath } from "../relayer/support/backends.ts";
 import { startRedisServer, type RedisServer } from "../relayer/support/redisServer.ts";
 import { createWorld, type World } from "../relayer/support/world.ts";

@@ -10,16 +10,16 @@ import { setImmediate } from "node:timers/promises";
 
 import { InvalidArgumentError } from "commander";
 
-import { toHex } from "../../src/codec/hex.ts";
-import type { Bls } from "../../src/crypto/bls.ts";
-import { createNativeBls } from "../../src/crypto/blsNative.ts";
-import { percentile } from "../../src/localnet/chainWatch.ts";
-import type { LocalNetwork } from "../../src/localnet/network.ts";
-import { VALIDATORS_MAX, VALIDATORS_MIN } from "../../src/localnet/options.ts";
-import { whole } from "../../src/program/options.ts";
+import { percentile } from "../../localnet/chainWatch.ts";
+import type { LocalNetwork } from "../../localnet/network.ts";
+import { VALIDATORS_MAX, VALIDATORS_MIN } from "../../localnet/options.ts";
+import { toHex } from "../../src/base/codec/hex.ts";
+import type { Bls } from "../../src/base/crypto/bls.ts";
+import { createNativeBls } from "../../src/base/crypto/blsNative.ts";
+import { whole } from "../../src/base/program/options.ts";
+import { sleep, systemClock } from "../../src/base/runtime/clock.ts";
+import { systemRandom } from "../../src/base/runtime/random.ts";
 import { NamespaceId } from "../../src/protocol/scalars.ts";
-import { sleep, systemClock } from "../../src/runtime/clock.ts";
-import { systemRandom } from "../../src/runtime/random.ts";
 import type { Client } from "../../src/sdk/client.ts";
 import { BusyError, SdkError, TimeoutError } from "../../src/sdk/errors.ts";
 import { commandLine, positive } from "../support/commandLine.ts";

@@ -6,12 +6,12 @@
  */
 import { parseEther, randomBytes } from "ethers";
 
-import { percentile } from "../../src/localnet/chainWatch.ts";
-import { openMarket, type Market } from "../../src/localnet/swaps/market.ts";
-import { finish, quote, takerChain, type Taker, type TakerChain } from "../../src/localnet/swaps/trade.ts";
-import { whole } from "../../src/program/options.ts";
+import { percentile } from "../../localnet/chainWatch.ts";
+import { openMarket, type Market } from "../../localnet/swaps/market.ts";
+import { finish, quote, takerChain, type Taker, type TakerChain } from "../../localnet/swaps/trade.ts";
+import { whole } from "../../src/base/program/options.ts";
+import { sleep, systemClock } from "../../src/base/runtime/clock.ts";
 import { NamespaceId } from "../../src/protocol/scalars.ts";
-import { sleep, systemClock } from "../../src/runtime/clock.ts";
 import { SdkError } from "../../src/sdk/errors.ts";
 import { lockSwap } from "../../src/sdk/swaps/taker.ts";
 import { commandLine } from "../support/commandLine.ts";

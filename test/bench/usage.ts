@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { constants, getPriority, setPriority } from "node:os";
 
-import type { LocalNetwork } from "../../src/localnet/network.ts";
+import type { LocalNetwork } from "../../localnet/network.ts";
 
 export interface Usage {
   readonly cpuSeconds: number;

@@ -5,14 +5,14 @@
  * The model includes one-way delays between five regions with 5% jitter, a 1 Gbit/s uplink for each validator, and disk
  * syncs of up to 40 ms. It does not include CPU time, which `consensus` measures.
  */
-import { percentile } from "../../src/localnet/chainWatch.ts";
-import { decode } from "../../src/mesh/message.ts";
-import type { PeerId, Transport } from "../../src/network/transport.ts";
-import { countOption, whole } from "../../src/program/options.ts";
+import { percentile } from "../../localnet/chainWatch.ts";
+import { countOption, whole } from "../../src/base/program/options.ts";
+import type { Random } from "../../src/base/runtime/random.ts";
+import { decode } from "../../src/node/mesh/message.ts";
+import type { PeerId, Transport } from "../../src/node/network/transport.ts";
 import type { ClusterConfig } from "../../src/protocol/ClusterConfig.ts";
 import { SEATS_MAX } from "../../src/protocol/Committee.ts";
 import { Height, NamespaceId } from "../../src/protocol/scalars.ts";
-import type { Random } from "../../src/runtime/random.ts";
 import { GENESIS_TIME_MS, quickConfig, World, type AdversaryTools } from "../simulation/world.ts";
 import { commandLine } from "../support/commandLine.ts";
 import type { ReadableNode } from "../support/readable.ts";

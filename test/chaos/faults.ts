@@ -5,7 +5,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { formatEther, Transaction } from "ethers";
 import { Redis } from "ioredis";
 
-import type { Random } from "../../src/runtime/random.ts";
+import type { Random } from "../../src/base/runtime/random.ts";
 import type { Proxy, RpcError } from "../relayer/support/proxy.ts";
 import type { World } from "../relayer/support/world.ts";
 import type { Miner } from "./miner.ts";

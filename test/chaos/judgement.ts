@@ -5,8 +5,8 @@ import { CALLED_CONTRACTS } from "../../relayer/assemble.ts";
 import { encodeAdvance } from "../../relayer/duties/encode.ts";
 import { errorName } from "../../relayer/l1/contractErrors.ts";
 import { contractInterface } from "../../src/l1/contracts.ts";
-import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
 import * as Header from "../../src/protocol/Header.ts";
+import type { FinalizedHeader } from "../../src/protocol/lightclient/finalizedHeader.ts";
 import type { World } from "../relayer/support/world.ts";
 import type { Replica } from "./replica.ts";
 

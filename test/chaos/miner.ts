@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 
-import { Serial } from "../../src/runtime/serial.ts";
+import { Serial } from "../../src/base/runtime/serial.ts";
 import type { Anvil } from "../support/anvil.ts";
 
 /** Makes L1's blocks and reorgs, one after the other. */

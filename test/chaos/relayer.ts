@@ -1,4 +1,4 @@
-import { countOption } from "../../src/program/options.ts";
+import { countOption } from "../../src/base/program/options.ts";
 import { commandLine, positive } from "../support/commandLine.ts";
 import { FAULTS } from "./faults.ts";
 import { hasPassed, runRelayerChaos } from "./relayerChaos.ts";

@@ -1,15 +1,15 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 
-import type { Managed } from "../../src/localnet/processes.ts";
-import type { Service } from "../../src/localnet/service.ts";
-import { createTaker } from "../../src/localnet/swaps/demo.ts";
-import { openMarket, type Market } from "../../src/localnet/swaps/market.ts";
-import { quote, takerChain } from "../../src/localnet/swaps/trade.ts";
-import { countOption } from "../../src/program/options.ts";
-import { expectPresent } from "../../src/runtime/assert.ts";
-import { sleep, systemClock } from "../../src/runtime/clock.ts";
-import type { Random } from "../../src/runtime/random.ts";
+import type { Managed } from "../../localnet/processes.ts";
+import type { Service } from "../../localnet/service.ts";
+import { createTaker } from "../../localnet/swaps/demo.ts";
+import { openMarket, type Market } from "../../localnet/swaps/market.ts";
+import { quote, takerChain } from "../../localnet/swaps/trade.ts";
+import { countOption } from "../../src/base/program/options.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
+import { sleep, systemClock } from "../../src/base/runtime/clock.ts";
+import type { Random } from "../../src/base/runtime/random.ts";
 import { withProcesses } from "../bench/onNetwork.ts";
 import { commandLine, positive } from "../support/commandLine.ts";
 import { gatewayPid } from "../support/gatewayPid.ts";

@@ -1,11 +1,11 @@
 import { JsonRpcProvider, Network, Wallet } from "ethers";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
-import type { View } from "../../src/api/walletMessages.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
 import { BrowserWallet } from "../../src/cli/browserWallet/browserWallet.ts";
 import { servePage, type PageServer } from "../../src/cli/browserWallet/server.ts";
 import { WalletSession } from "../../src/cli/browserWallet/session.ts";
-import { expectPresent } from "../../src/runtime/assert.ts";
+import type { View } from "../../src/protocol/api/walletMessages.ts";
 import { manualClock, type ManualClock } from "../support/manualClock.ts";
 
 const MINUTE_MS = 60_000;

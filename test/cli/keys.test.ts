@@ -5,17 +5,17 @@ import { join } from "node:path";
 import { Command } from "commander";
 import { expect, it } from "vitest";
 
+import { localClusterConfig } from "../../localnet/localCluster.ts";
+import { createNativeBls } from "../../src/base/crypto/blsNative.ts";
+import { systemClock } from "../../src/base/runtime/clock.ts";
+import { silentLogger } from "../../src/base/runtime/logger.ts";
+import { systemRandom } from "../../src/base/runtime/random.ts";
+import { nodeFileSystem } from "../../src/base/storage/nodeFileSystem.ts";
 import { addKeys } from "../../src/cli/commands/keys.ts";
-import { createNativeBls } from "../../src/crypto/blsNative.ts";
 import { readClusterFile } from "../../src/l1/deployment/clusterFile.ts";
-import { localClusterConfig } from "../../src/localnet/localCluster.ts";
+import { openLocalKeys } from "../../src/node/signer/localKeys.ts";
+import { createValidatorKeys } from "../../src/node/signer/validatorKeys.ts";
 import * as Genesis from "../../src/protocol/Genesis.ts";
-import { systemClock } from "../../src/runtime/clock.ts";
-import { silentLogger } from "../../src/runtime/logger.ts";
-import { systemRandom } from "../../src/runtime/random.ts";
-import { openLocalKeys } from "../../src/signer/localKeys.ts";
-import { createValidatorKeys } from "../../src/signer/validatorKeys.ts";
-import { nodeFileSystem } from "../../src/storage/nodeFileSystem.ts";
 import { runCommand } from "../support/runCommand.ts";
 
 it("`crema keys export` leaves no empty file behind if the node is still running", async () => {

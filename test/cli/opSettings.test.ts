@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 
+import { toHash } from "../../src/base/crypto/hash.ts";
 import { changed } from "../../src/cli/opStack/settings.ts";
-import { toHash } from "../../src/crypto/hash.ts";
 import * as Settings from "../../src/opstack/chain/settings.ts";
 
 const key = (digit: string): string => `0x${digit.repeat(64)}`;

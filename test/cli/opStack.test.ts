@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 
-import { findBinaries } from "../../src/localnet/opStack/binaries.ts";
-import { genesisFile, rollupFile, type ChainSpec } from "../../src/localnet/opStack/genesis.ts";
+import { findBinaries } from "../../localnet/opStack/binaries.ts";
+import { genesisFile, rollupFile, type ChainSpec } from "../../localnet/opStack/genesis.ts";
 import { longestGapMs } from "../opstack/real/judgement.ts";
 
 const HERE = import.meta.filename;

@@ -1,9 +1,9 @@
 import type { Command } from "commander";
 import { describe, expect, it } from "vitest";
 
+import { l1Address, recipientAddress, percentage, tokenAmount } from "../../src/base/program/options.ts";
 import { createToken } from "../../src/cli/output/format.ts";
 import { createProgram } from "../../src/cli/program.ts";
-import { l1Address, recipientAddress, percentage, tokenAmount } from "../../src/program/options.ts";
 
 const ADDRESS = "0x90F79bf6EB2c4f870365E785982E1f101E93b906";
 

@@ -5,7 +5,7 @@ import { json } from "node:stream/consumers";
 
 import * as z from "zod";
 
-import { freePorts } from "../../src/localnet/ports.ts";
+import { freePorts } from "../../localnet/ports.ts";
 
 const TIMEOUT_MS = 10_000;
 

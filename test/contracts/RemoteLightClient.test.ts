@@ -3,9 +3,9 @@ import { ZeroHash } from "ethers";
 import fc from "fast-check";
 import { before, beforeEach, describe, it } from "mocha";
 
-import { toHash } from "../../src/crypto/hash.ts";
+import { toHash } from "../../src/base/crypto/hash.ts";
 import { adoptArguments, learnArguments, proveClient } from "../../src/l1/lightClient/remoteLightClient.ts";
-import { shouldAdopt, type Standing } from "../../src/lightclient/adoption.ts";
+import { shouldAdopt, type Standing } from "../../src/protocol/lightclient/adoption.ts";
 import { CommitteeId, Height } from "../../src/protocol/scalars.ts";
 import { campaignSize } from "../support/campaignSize.ts";
 import {

@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
 
-import { DecodeError } from "../../src/codec/reader.ts";
-import * as Records from "../../src/chain/records.ts";
+import { DecodeError } from "../../src/base/codec/reader.ts";
+import * as Records from "../../src/node/chain/records.ts";
 import { campaignSize } from "../support/campaignSize.ts";
-import { checkDecoder } from "./property.ts";
 import { committee, DECODERS, member } from "./decoders.ts";
+import { checkDecoder } from "./property.ts";
 
 /** The number of inputs per decoder. For a longer run, use `node test/fuzz/main.ts --seconds 600`. */
 const RUNS = campaignSize({ short: 300, full: 1_500 });

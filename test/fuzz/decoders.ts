@@ -1,11 +1,11 @@
-import * as Records from "../../src/chain/records.ts";
-import { codec, type Codec } from "../../src/codec/codec.ts";
-import { DecodeError } from "../../src/codec/reader.ts";
-import { voteLogEntry, type VoteLogEntry } from "../../src/engine/voteLogEntry.ts";
-import * as GatewayRequest from "../../src/gateway/channelRequest.ts";
-import * as Message from "../../src/mesh/message.ts";
-import { decodeHello, encodeHello, FRAME_HEADER_BYTES, PROTOCOL_VERSION } from "../../src/network/frame.ts";
-import { decodeNetworkField, encodeNetworkField, NetworkFieldError } from "../../src/network/networkField.ts";
+import { codec, type Codec } from "../../src/base/codec/codec.ts";
+import { DecodeError } from "../../src/base/codec/reader.ts";
+import * as Records from "../../src/node/chain/records.ts";
+import { voteLogEntry, type VoteLogEntry } from "../../src/node/engine/voteLogEntry.ts";
+import * as GatewayRequest from "../../src/node/gateway/channelRequest.ts";
+import * as Message from "../../src/node/mesh/message.ts";
+import { decodeHello, encodeHello, FRAME_HEADER_BYTES, PROTOCOL_VERSION } from "../../src/node/network/frame.ts";
+import { decodeNetworkField, encodeNetworkField, NetworkFieldError } from "../../src/node/network/networkField.ts";
 import * as OpStackEntry from "../../src/opstack/chain/entry.ts";
 import * as Header from "../../src/protocol/Header.ts";
 import * as History from "../../src/protocol/History.ts";
@@ -24,7 +24,7 @@ import {
   signature,
   transaction,
   view,
-} from "../mesh/everyMessage.ts";
+} from "../node/mesh/everyMessage.ts";
 
 /** One decoder of untrusted or stored bytes. */
 export interface Decoder {

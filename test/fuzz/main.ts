@@ -1,5 +1,5 @@
-import { systemClock } from "../../src/runtime/clock.ts";
-import { systemRandom } from "../../src/runtime/random.ts";
+import { systemClock } from "../../src/base/runtime/clock.ts";
+import { systemRandom } from "../../src/base/runtime/random.ts";
 import { commandLine, positive } from "../support/commandLine.ts";
 import { DECODERS } from "./decoders.ts";
 import { checkDecoder } from "./property.ts";

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 
-import { concatBytes } from "../../src/codec/hex.ts";
+import { concatBytes } from "../../src/base/codec/hex.ts";
 
 /** A mutation that an attacker or a faulty disk might cause. */
 export type Mutation = (bytes: Uint8Array) => Uint8Array;

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 
-import { equalBytes, toHex } from "../../src/codec/hex.ts";
+import { equalBytes, toHex } from "../../src/base/codec/hex.ts";
 import type { Decoder } from "./decoders.ts";
 import { mutations } from "./mutations.ts";
 

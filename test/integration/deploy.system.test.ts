@@ -5,15 +5,15 @@ import { join } from "node:path";
 import JSON5 from "json5";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
+import { startAnvil } from "../../localnet/anvil.ts";
+import { localClusterConfig } from "../../localnet/localCluster.ts";
+import { createProcesses } from "../../localnet/processes.ts";
+import { buildContracts, ROOT, runTool } from "../../localnet/tools.ts";
+import { systemClock } from "../../src/base/runtime/clock.ts";
+import { silentLogger } from "../../src/base/runtime/logger.ts";
 import { readAddressBook, type AddressBook } from "../../src/l1/deployment/addressBook.ts";
 import { createL1Client, type L1Client } from "../../src/l1/rpc/l1Client.ts";
-import { startAnvil } from "../../src/localnet/anvil.ts";
-import { localClusterConfig } from "../../src/localnet/localCluster.ts";
-import { createProcesses } from "../../src/localnet/processes.ts";
-import { buildContracts, ROOT, runTool } from "../../src/localnet/tools.ts";
 import * as Genesis from "../../src/protocol/Genesis.ts";
-import { systemClock } from "../../src/runtime/clock.ts";
-import { silentLogger } from "../../src/runtime/logger.ts";
 
 /** The L1 node's first development account. Its key is public and worthless anywhere else. */
 const DEPLOYER_KEY = "0xac0974bec39a17e36ba4a6b4d238ff944bacb478cbed5efcae784d7bf4f2ff80";

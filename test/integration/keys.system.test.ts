@@ -3,27 +3,27 @@ import { join } from "node:path";
 
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
-import { createNativeBls } from "../../src/crypto/blsNative.ts";
+import type { Layout } from "../../localnet/layout.ts";
+import { L1_CHAIN_ID } from "../../localnet/localCluster.ts";
+import type { LocalNetwork } from "../../localnet/network.ts";
+import { freePorts } from "../../localnet/ports.ts";
+import { createProcesses, type Processes } from "../../localnet/processes.ts";
+import { heightOf } from "../../localnet/scenario.ts";
+import { ROOT } from "../../localnet/tools.ts";
+import type { LocalValidator } from "../../localnet/validators.ts";
+import { createNativeBls } from "../../src/base/crypto/blsNative.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
+import { systemRandom } from "../../src/base/runtime/random.ts";
+import { nodeFileSystem } from "../../src/base/storage/nodeFileSystem.ts";
 import { stakeTableAt } from "../../src/l1/contracts.ts";
-import type { Layout } from "../../src/localnet/layout.ts";
-import { L1_CHAIN_ID } from "../../src/localnet/localCluster.ts";
-import type { LocalNetwork } from "../../src/localnet/network.ts";
-import { freePorts } from "../../src/localnet/ports.ts";
-import { createProcesses, type Processes } from "../../src/localnet/processes.ts";
-import { heightOf } from "../../src/localnet/scenario.ts";
-import { ROOT } from "../../src/localnet/tools.ts";
-import type { LocalValidator } from "../../src/localnet/validators.ts";
 import { requestHealth } from "../../src/node/admin/adminClient.ts";
 import { signRegistration, type RegistrationFile } from "../../src/node/setup/registration.ts";
-import { expectPresent } from "../../src/runtime/assert.ts";
-import { systemRandom } from "../../src/runtime/random.ts";
 import {
   addTransportKey,
   addVotingKey,
   openValidatorKeys,
   TRANSPORT_KEY_NAME,
-} from "../../src/signer/validatorKeys.ts";
-import { nodeFileSystem } from "../../src/storage/nodeFileSystem.ts";
+} from "../../src/node/signer/validatorKeys.ts";
 import { runCommand } from "../support/runCommand.ts";
 import { until } from "../support/until.ts";
 import { startTestNetwork, TIMEOUT_MS, type TestNetwork } from "./testNetwork.ts";

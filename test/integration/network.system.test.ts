@@ -7,14 +7,14 @@ import { join } from "node:path";
 import { parseEther } from "ethers";
 import { afterAll, describe, expect, it } from "vitest";
 
+import { openChain } from "../../localnet/l1Node.ts";
+import type { StartOptions } from "../../localnet/options.ts";
+import { runLocalNetwork } from "../../localnet/run.ts";
+import { heightOf } from "../../localnet/scenario.ts";
+import { ROOT } from "../../localnet/tools.ts";
+import { VISITOR } from "../../localnet/visitors.ts";
 import { developmentTokenAt, lightClientAt, stakeTableAt } from "../../src/l1/contracts.ts";
 import { readAddressBook } from "../../src/l1/deployment/addressBook.ts";
-import { openChain } from "../../src/localnet/l1Node.ts";
-import type { StartOptions } from "../../src/localnet/options.ts";
-import { runLocalNetwork } from "../../src/localnet/run.ts";
-import { heightOf } from "../../src/localnet/scenario.ts";
-import { ROOT } from "../../src/localnet/tools.ts";
-import { VISITOR } from "../../src/localnet/visitors.ts";
 import { readNetworkFile } from "../../src/sdk/networkFile.ts";
 import { until } from "../support/until.ts";
 
@@ -59,7 +59,7 @@ describe("the whole system on one machine", () => {
     async () => {
       const before = readNetworkFile(join(dataDir, "network.json"));
       const book = readAddressBook(join(dataDir, "addresses.json"));
-      const child = spawn(process.execPath, [join(ROOT, "src/localnet/main.ts"), "--data", dataDir]);
+      const child = spawn(process.execPath, [join(ROOT, "localnet/main.ts"), "--data", dataDir]);
       const exited = once(child, "exit");
       let output = "";
       for (const stream of [child.stdout, child.stderr])

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from "vitest";
 
-import { runLocalNetwork } from "../../src/localnet/run.ts";
+import { runLocalNetwork } from "../../localnet/run.ts";
 
 const TIMEOUT_SECONDS = 280;
 

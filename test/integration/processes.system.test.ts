@@ -13,7 +13,7 @@ import {
   ProcessError,
   type Managed,
   type ProcessSpec,
-} from "../../src/localnet/processes.ts";
+} from "../../localnet/processes.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "crema-processes-"));
 afterAll(() => {
@@ -116,7 +116,7 @@ describe("process groups of the local network", () => {
   });
 
   it("no child survives if the parent is killed without warning", async () => {
-    const source = fileURLToPath(new URL("../../src/localnet/processes.ts", import.meta.url));
+    const source = fileURLToPath(new URL("../../localnet/processes.ts", import.meta.url));
     const starter = join(directory, "starter.ts");
     const spec = JSON.stringify(script("orphan", STUBBORN_PARENT));
     writeFileSync(

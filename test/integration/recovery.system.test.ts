@@ -5,12 +5,12 @@ import { DatabaseSync } from "node:sqlite";
 
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
-import * as Views from "../../src/api/views.ts";
-import { Archive } from "../../src/gateway/archive.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
 import { lightClientAt } from "../../src/l1/contracts.ts";
 import { requestHealth } from "../../src/node/admin/adminClient.ts";
+import { Archive } from "../../src/node/gateway/archive.ts";
 import { INDEX_FILE } from "../../src/node/setup/openStorage.ts";
-import { expectPresent } from "../../src/runtime/assert.ts";
+import * as Views from "../../src/protocol/api/views.ts";
 import { gatewayPid } from "../support/gatewayPid.ts";
 import { runCommand } from "../support/runCommand.ts";
 import { until } from "../support/until.ts";

@@ -8,14 +8,14 @@ import { parseEther, Wallet } from "ethers";
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
 import { z } from "zod";
 
+import { ROOT } from "../../localnet/tools.ts";
+import { createNativeBls } from "../../src/base/crypto/blsNative.ts";
+import { systemRandom } from "../../src/base/runtime/random.ts";
+import { nodeFileSystem } from "../../src/base/storage/nodeFileSystem.ts";
 import { withAccount } from "../../src/cli/staking/connection.ts";
 import { pay } from "../../src/cli/staking/payment.ts";
-import { ROOT } from "../../src/localnet/tools.ts";
-import { createNativeBls } from "../../src/crypto/blsNative.ts";
 import { developmentTokenAt, stakeTableAt, type StakeTable } from "../../src/l1/contracts.ts";
-import { systemRandom } from "../../src/runtime/random.ts";
-import { createValidatorKeys } from "../../src/signer/validatorKeys.ts";
-import { nodeFileSystem } from "../../src/storage/nodeFileSystem.ts";
+import { createValidatorKeys } from "../../src/node/signer/validatorKeys.ts";
 import { startDeployedL1, type DeployedL1 } from "../l1/deployedL1.ts";
 import { runCommand as run, type Output } from "../support/runCommand.ts";
 

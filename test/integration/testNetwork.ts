@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { createLayout } from "../../src/localnet/layout.ts";
-import { SHORT_EPOCH_BLOCKS } from "../../src/localnet/localCluster.ts";
-import { bringUp, type BringUp, type LocalNetwork } from "../../src/localnet/network.ts";
-import { createProcesses, type Processes } from "../../src/localnet/processes.ts";
+import { createLayout } from "../../localnet/layout.ts";
+import { SHORT_EPOCH_BLOCKS } from "../../localnet/localCluster.ts";
+import { bringUp, type BringUp, type LocalNetwork } from "../../localnet/network.ts";
+import { createProcesses, type Processes } from "../../localnet/processes.ts";
 
 export const TIMEOUT_MS = 300_000;
 

@@ -5,18 +5,18 @@ import { join } from "node:path";
 
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
-import { createNativeBls } from "../../src/crypto/blsNative.ts";
-import { startAnvil } from "../../src/localnet/anvil.ts";
-import { freePorts } from "../../src/localnet/ports.ts";
-import { ROOT } from "../../src/localnet/tools.ts";
+import { startAnvil } from "../../localnet/anvil.ts";
+import { freePorts } from "../../localnet/ports.ts";
+import { ROOT } from "../../localnet/tools.ts";
+import { createNativeBls } from "../../src/base/crypto/blsNative.ts";
+import { systemClock } from "../../src/base/runtime/clock.ts";
+import { needsOperator } from "../../src/base/runtime/exitCode.ts";
+import { silentLogger } from "../../src/base/runtime/logger.ts";
+import { systemRandom } from "../../src/base/runtime/random.ts";
+import { nodeFileSystem } from "../../src/base/storage/nodeFileSystem.ts";
 import { createNode } from "../../src/node/createNode.ts";
 import { readNodeConfig } from "../../src/node/setup/nodeConfig.ts";
-import { systemClock } from "../../src/runtime/clock.ts";
-import { needsOperator } from "../../src/runtime/exitCode.ts";
-import { silentLogger } from "../../src/runtime/logger.ts";
-import { systemRandom } from "../../src/runtime/random.ts";
-import { createValidatorKeys, TRANSPORT_KEY_NAME } from "../../src/signer/validatorKeys.ts";
-import { nodeFileSystem } from "../../src/storage/nodeFileSystem.ts";
+import { createValidatorKeys, TRANSPORT_KEY_NAME } from "../../src/node/signer/validatorKeys.ts";
 import { startDeployedL1, type DeployedL1 } from "../l1/deployedL1.ts";
 
 let l1: DeployedL1;

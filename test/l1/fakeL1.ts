@@ -1,11 +1,11 @@
 import { createServer, type Server } from "node:http";
 
-import { fromHex, toHex } from "../../src/codec/hex.ts";
-import { keccak256, keccakHash, toHash, type Hash } from "../../src/crypto/hash.ts";
+import { fromHex, toHex } from "../../src/base/codec/hex.ts";
+import { keccak256, keccakHash, toHash, type Hash } from "../../src/base/crypto/hash.ts";
+import { systemClock } from "../../src/base/runtime/clock.ts";
 import { contractInterface, type ContractName } from "../../src/l1/contracts.ts";
 import type { AddressBook } from "../../src/l1/deployment/addressBook.ts";
 import { createL1Client, type L1Client, type L1ClientOptions } from "../../src/l1/rpc/l1Client.ts";
-import { systemClock } from "../../src/runtime/clock.ts";
 import { viewOf, type FakeEvent } from "./fakeState.ts";
 
 export const CHAIN_ID = 31_337;

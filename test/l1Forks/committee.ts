@@ -12,30 +12,30 @@ import {
   type Wallet,
 } from "ethers";
 
-import { fromHex, toHex } from "../../src/codec/hex.ts";
-import { PUBLIC_KEY_BYTES } from "../../src/crypto/bls.ts";
-import { createNativeBls } from "../../src/crypto/blsNative.ts";
+import { deployContracts } from "../../localnet/deployment.ts";
+import { gethChain, startGeth } from "../../localnet/geth.ts";
+import { requireFork } from "../../localnet/l1Fork.ts";
+import { openChain } from "../../localnet/l1Node.ts";
+import { createLayout, writeCluster, writeSecret, type Layout } from "../../localnet/layout.ts";
+import { EPOCH_BLOCKS, L1_BLOCK_SECONDS, L1_CHAIN_ID, localClusterConfig } from "../../localnet/localCluster.ts";
+import { L1_FORKS, type L1Fork } from "../../localnet/options.ts";
+import { freePorts } from "../../localnet/ports.ts";
+import { createProcesses, describeExit, type Managed, type Processes } from "../../localnet/processes.ts";
+import { createStakers } from "../../localnet/stakers.ts";
+import { ROOT } from "../../localnet/tools.ts";
+import { fromHex, toHex } from "../../src/base/codec/hex.ts";
+import { PUBLIC_KEY_BYTES } from "../../src/base/crypto/bls.ts";
+import { createNativeBls } from "../../src/base/crypto/blsNative.ts";
+import { whole } from "../../src/base/program/options.ts";
+import { runProgram } from "../../src/base/program/runProgram.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
+import { sleep, systemClock } from "../../src/base/runtime/clock.ts";
 import { mined } from "../../src/l1/account.ts";
 import { contractInterface, developmentTokenAt, stakeTableAt } from "../../src/l1/contracts.ts";
 import type { AddressBook } from "../../src/l1/deployment/addressBook.ts";
 import type { L1Client } from "../../src/l1/rpc/l1Client.ts";
-import { signatureWords } from "../../src/lightclient/l1Proofs.ts";
-import { deployContracts } from "../../src/localnet/deployment.ts";
-import { gethChain, startGeth } from "../../src/localnet/geth.ts";
-import { requireFork } from "../../src/localnet/l1Fork.ts";
-import { openChain } from "../../src/localnet/l1Node.ts";
-import { createLayout, writeCluster, writeSecret, type Layout } from "../../src/localnet/layout.ts";
-import { EPOCH_BLOCKS, L1_BLOCK_SECONDS, L1_CHAIN_ID, localClusterConfig } from "../../src/localnet/localCluster.ts";
-import { L1_FORKS, type L1Fork } from "../../src/localnet/options.ts";
-import { freePorts } from "../../src/localnet/ports.ts";
-import { createProcesses, describeExit, type Managed, type Processes } from "../../src/localnet/processes.ts";
-import { createStakers } from "../../src/localnet/stakers.ts";
-import { ROOT } from "../../src/localnet/tools.ts";
-import { whole } from "../../src/program/options.ts";
-import { runProgram } from "../../src/program/runProgram.ts";
+import { signatureWords } from "../../src/protocol/lightclient/l1Proofs.ts";
 import * as Registration from "../../src/protocol/Registration.ts";
-import { expectPresent } from "../../src/runtime/assert.ts";
-import { sleep, systemClock } from "../../src/runtime/clock.ts";
 
 interface Options {
   readonly geth: string;

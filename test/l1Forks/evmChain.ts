@@ -6,7 +6,7 @@ import { createAccount, createAddressFromString, type Account } from "@ethereumj
 import { createVM, runTx, type RunTxResult, type VM } from "@ethereumjs/vm";
 import { getBytes, hexlify, toBeHex, ZeroAddress, ZeroHash } from "ethers";
 
-import type { L1Fork } from "../../src/localnet/options.ts";
+import type { L1Fork } from "../../localnet/options.ts";
 
 export const CHAIN_ID = 31_337n;
 /** The same as on Ethereum. */

@@ -8,7 +8,7 @@ import type { RunTxResult } from "@ethereumjs/vm";
 import { getBytes, hexlify, toBeHex, toQuantity, zeroPadValue, ZeroAddress } from "ethers";
 import { z } from "zod";
 
-import { messageOf } from "../../src/runtime/errors.ts";
+import { messageOf } from "../../src/base/runtime/errors.ts";
 import { BASE_FEE, CHAIN_ID, type ChainBlock, type EvmChain, type Message, type Mined } from "./evmChain.ts";
 import { blockJson, logsJson, receiptJson, transactionJson } from "./evmJson.ts";
 

@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 
-import { ROOT } from "../../src/localnet/tools.ts";
+import { ROOT } from "../../localnet/tools.ts";
 
 const hardhat = join(ROOT, "node_modules", "hardhat", "dist", "src", "cli.js");
 const { status } = spawnSync(process.execPath, [hardhat, "test", "mocha", ...process.argv.slice(2)], {

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from "vitest";
 
-import type { Watched } from "../../src/localnet/processes.ts";
-import { READY_TIMEOUT_MS, untilReady } from "../../src/localnet/ready.ts";
+import type { Watched } from "../../localnet/processes.ts";
+import { READY_TIMEOUT_MS, untilReady } from "../../localnet/ready.ts";
 import { manualClock } from "../support/manualClock.ts";
 
 const spec = { name: "example", command: "example", args: [], env: {}, cwd: ".", logFile: "example.log" };

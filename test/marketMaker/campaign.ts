@@ -1,18 +1,18 @@
 import { Wallet } from "ethers";
 
-import type { Hex } from "../../src/codec/hex.ts";
-import type { Hash } from "../../src/crypto/hash.ts";
-import { keccakHash } from "../../src/crypto/hash.ts";
-import { RpcUnavailableError, type RpcClient } from "../../src/http/rpcClient.ts";
+import type { Hex } from "../../src/base/codec/hex.ts";
+import type { Hash } from "../../src/base/crypto/hash.ts";
+import { keccakHash } from "../../src/base/crypto/hash.ts";
+import { RpcUnavailableError, type RpcClient } from "../../src/base/http/rpcClient.ts";
+import { silentLogger, type Logger } from "../../src/base/runtime/logger.ts";
+import type { Operation, Store } from "../../src/base/storage/store.ts";
 import { openEscrowChain, type EscrowChain } from "../../src/marketMaker/escrowChain.ts";
 import { MarketMaker, type MarketMakerPorts } from "../../src/marketMaker/marketMaker.ts";
 import { SwapRecords } from "../../src/marketMaker/records.ts";
 import { Height } from "../../src/protocol/scalars.ts";
-import { silentLogger, type Logger } from "../../src/runtime/logger.ts";
 import { EndpointsError, NotCheckpointedError } from "../../src/sdk/errors.ts";
 import { addressOf, swapId, type Swap } from "../../src/sdk/swaps/contract.ts";
 import type { QuoteRequest } from "../../src/sdk/swaps/quote.ts";
-import type { Operation, Store } from "../../src/storage/store.ts";
 import { manualClock } from "../support/manualClock.ts";
 import { createMemoryStore } from "../support/memoryStore.ts";
 import { seededRandom } from "../support/seededRandom.ts";

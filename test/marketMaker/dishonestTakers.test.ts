@@ -1,14 +1,14 @@
 import { ZeroAddress } from "ethers";
 import { describe, expect, it, vi } from "vitest";
 
-import { ZERO_HASH } from "../../src/crypto/hash.ts";
-import { RpcUnavailableError } from "../../src/http/rpcClient.ts";
-import type { Confirmation } from "../../src/lightclient/confirmation.ts";
+import { ZERO_HASH } from "../../src/base/crypto/hash.ts";
+import { RpcUnavailableError } from "../../src/base/http/rpcClient.ts";
+import { Problems } from "../../src/base/program/problems.ts";
+import { silentLogger } from "../../src/base/runtime/logger.ts";
 import { PriceFeed } from "../../src/marketMaker/prices.ts";
 import { Sender } from "../../src/marketMaker/sender.ts";
-import { Problems } from "../../src/program/problems.ts";
+import type { Confirmation } from "../../src/protocol/lightclient/confirmation.ts";
 import { Height } from "../../src/protocol/scalars.ts";
-import { silentLogger } from "../../src/runtime/logger.ts";
 import type { Client } from "../../src/sdk/client.ts";
 import { addressOf } from "../../src/sdk/swaps/contract.ts";
 import { swapOutcome } from "../../src/sdk/swaps/outcome.ts";

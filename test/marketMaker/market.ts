@@ -2,14 +2,14 @@ import { setImmediate } from "node:timers/promises";
 
 import { Wallet, type TypedDataField } from "ethers";
 
-import type { RpcClient } from "../../src/http/rpcClient.ts";
+import type { RpcClient } from "../../src/base/http/rpcClient.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
+import { silentLogger } from "../../src/base/runtime/logger.ts";
 import { openEscrowChain, type EscrowChain } from "../../src/marketMaker/escrowChain.ts";
 import { MarketMaker, type MarketMakerPorts } from "../../src/marketMaker/marketMaker.ts";
 import { SwapRecords } from "../../src/marketMaker/records.ts";
 import { PUBLIC_LIMITS } from "../../src/opstack/proxy/server.ts";
 import { Height } from "../../src/protocol/scalars.ts";
-import { expectPresent } from "../../src/runtime/assert.ts";
-import { silentLogger } from "../../src/runtime/logger.ts";
 import { addressOf, type Swap } from "../../src/sdk/swaps/contract.ts";
 import { quoteTypedData, type QuoteRequest, type SignedQuoteRequest } from "../../src/sdk/swaps/quote.ts";
 import type { Status } from "../../src/sdk/transport/endpoints.ts";

@@ -1,9 +1,9 @@
 import { AbiCoder, type TransactionLike } from "ethers";
 
-import { fromHex, toHex, type Hex } from "../../src/codec/hex.ts";
-import { toHash, type Hash } from "../../src/crypto/hash.ts";
-import { keccakHash } from "../../src/crypto/hash.ts";
-import { RpcRefusedError } from "../../src/http/rpcClient.ts";
+import { fromHex, toHex, type Hex } from "../../src/base/codec/hex.ts";
+import { toHash, type Hash } from "../../src/base/crypto/hash.ts";
+import { keccakHash } from "../../src/base/crypto/hash.ts";
+import { RpcRefusedError } from "../../src/base/http/rpcClient.ts";
 import { Height } from "../../src/protocol/scalars.ts";
 import {
   addressOf,

@@ -1,11 +1,11 @@
-import { concatBytes } from "../../src/codec/hex.ts";
-import { keccakHash, ZERO_HASH, type Hash } from "../../src/crypto/hash.ts";
-import type { Confirmation } from "../../src/lightclient/confirmation.ts";
-import { IndexTree } from "../../src/lightclient/indexTree.ts";
+import { concatBytes } from "../../src/base/codec/hex.ts";
+import { keccakHash, ZERO_HASH, type Hash } from "../../src/base/crypto/hash.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
 import * as HandoverIndex from "../../src/protocol/HandoverIndex.ts";
+import type { Confirmation } from "../../src/protocol/lightclient/confirmation.ts";
+import { IndexTree } from "../../src/protocol/lightclient/indexTree.ts";
 import { CommitteeId, Epoch, Height, View, type NamespaceId } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
-import { expectPresent } from "../../src/runtime/assert.ts";
 import type { NamespaceContent, NamespaceTransaction } from "../../src/sdk/blocks/verifiedBlock.ts";
 import { bls, genesis } from "../support/chain.ts";
 

@@ -4,14 +4,14 @@ import { join } from "node:path";
 import { Wallet } from "ethers";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 
-import { ConfigError } from "../../src/config/configTable.ts";
-import { RpcUnavailableError } from "../../src/http/rpcClient.ts";
+import { ConfigError } from "../../src/base/config/configTable.ts";
+import { RpcUnavailableError } from "../../src/base/http/rpcClient.ts";
+import { silentLogger } from "../../src/base/runtime/logger.ts";
+import { openDiskStore } from "../../src/base/storage/diskStore.ts";
 import { readMarketMakerConfig } from "../../src/marketMaker/config.ts";
 import { runMarketMaker } from "../../src/marketMaker/run.ts";
 import { LOSS_FILE, openSwapStore } from "../../src/marketMaker/swapStore.ts";
-import { silentLogger } from "../../src/runtime/logger.ts";
 import { swapId } from "../../src/sdk/swaps/contract.ts";
-import { openDiskStore } from "../../src/storage/diskStore.ts";
 import {
   brokenService,
   evmNode,
@@ -28,7 +28,7 @@ import { modelMarket } from "./market.ts";
 import { ESCROW, TOKEN } from "./modelChain.ts";
 import { recordOf, storeSwaps } from "./storedSwaps.ts";
 
-vi.mock(import("../../src/http/listen.ts"), async (original) => {
+vi.mock(import("../../src/base/http/listen.ts"), async (original) => {
   const { listenAtOnce } = await import("../support/listenAtOnce.ts");
   return listenAtOnce(await original());
 });

@@ -2,9 +2,9 @@ import { Transaction, Wallet, ZeroAddress } from "ethers";
 import { expect, it } from "vitest";
 import { z } from "zod";
 
-import { fromHex, toHex } from "../../src/codec/hex.ts";
+import { fromHex, toHex } from "../../src/base/codec/hex.ts";
+import { silentLogger } from "../../src/base/runtime/logger.ts";
 import { Sender } from "../../src/marketMaker/sender.ts";
-import { silentLogger } from "../../src/runtime/logger.ts";
 
 /** A sender on a chain where an empty transfer costs 30,000 gas, and any call a million. */
 function open(): { readonly sender: Sender; readonly sent: readonly Transaction[] } {

@@ -4,12 +4,12 @@ import { join } from "node:path";
 import { toBeHex, Wallet } from "ethers";
 import { expect, it, onTestFinished, vi } from "vitest";
 
-import { ConfigError } from "../../src/config/configTable.ts";
-import { createRpc, RpcUnavailableError } from "../../src/http/rpcClient.ts";
+import { ConfigError } from "../../src/base/config/configTable.ts";
+import { createRpc, RpcUnavailableError } from "../../src/base/http/rpcClient.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
 import { readMarketMakerConfig } from "../../src/marketMaker/config.ts";
 import { runMarketMaker } from "../../src/marketMaker/run.ts";
 import { LOSS_FILE } from "../../src/marketMaker/swapStore.ts";
-import { expectPresent } from "../../src/runtime/assert.ts";
 import type { Client } from "../../src/sdk/client.ts";
 import { clientFromNetworkFile } from "../../src/sdk/networkFile.ts";
 import { addressOf } from "../../src/sdk/swaps/contract.ts";
@@ -28,7 +28,10 @@ import { AMOUNT, clientOf, MAKER, rpcOf, signed, WEALTH } from "./market.ts";
 import { ESCROW, modelAccount, ModelChain, TOKEN } from "./modelChain.ts";
 import { ModelCrema } from "./modelCrema.ts";
 
-vi.mock(import("../../src/http/rpcClient.ts"), async (original) => ({ ...(await original()), createRpc: vi.fn() }));
+vi.mock(import("../../src/base/http/rpcClient.ts"), async (original) => ({
+  ...(await original()),
+  createRpc: vi.fn(),
+}));
 vi.mock(import("../../src/sdk/networkFile.ts"), async (original) => ({
   ...(await original()),
   clientFromNetworkFile: vi.fn(),

@@ -1,8 +1,8 @@
-import { keccakHash } from "../../src/crypto/hash.ts";
+import { keccakHash } from "../../src/base/crypto/hash.ts";
+import type { Store } from "../../src/base/storage/store.ts";
 import { SwapRecords, type SwapRecord } from "../../src/marketMaker/records.ts";
 import { Height } from "../../src/protocol/scalars.ts";
 import { swapId, type Swap } from "../../src/sdk/swaps/contract.ts";
-import type { Store } from "../../src/storage/store.ts";
 import { MAKER } from "./market.ts";
 import { ESCROW, TOKEN } from "./modelChain.ts";
 

@@ -13,12 +13,12 @@ import { join } from "node:path";
 import { ClassicLevel } from "classic-level";
 import { describe, expect, it } from "vitest";
 
-import { hashBytes } from "../../src/crypto/hash.ts";
+import { hashBytes } from "../../src/base/crypto/hash.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
+import { silentLogger } from "../../src/base/runtime/logger.ts";
+import { openDiskStore } from "../../src/base/storage/diskStore.ts";
 import { SwapRecords } from "../../src/marketMaker/records.ts";
 import { LOSS_FILE, openSwapStore } from "../../src/marketMaker/swapStore.ts";
-import { expectPresent } from "../../src/runtime/assert.ts";
-import { silentLogger } from "../../src/runtime/logger.ts";
-import { openDiskStore } from "../../src/storage/diskStore.ts";
 import { temporaryFolder } from "../support/programWorld.ts";
 import { recordOf, storeSwaps } from "./storedSwaps.ts";
 

@@ -1,25 +1,25 @@
 import { afterEach, describe, expect, it } from "vitest";
 
-import { createNativeBls } from "../../src/crypto/blsNative.ts";
-import { ed25519KeyOf } from "../../src/crypto/ed25519.ts";
-import { createTlsTransport, type TlsTransport } from "../../src/network/tlsTransport.ts";
+import { createNativeBls } from "../../src/base/crypto/blsNative.ts";
+import { ed25519KeyOf } from "../../src/base/crypto/ed25519.ts";
+import { systemClock } from "../../src/base/runtime/clock.ts";
+import { silentLogger } from "../../src/base/runtime/logger.ts";
+import { systemRandom } from "../../src/base/runtime/random.ts";
+import { currentThread } from "../../src/base/runtime/workQueue.ts";
 import { Core } from "../../src/node/core/core.ts";
+import { createTlsTransport, type TlsTransport } from "../../src/node/network/tlsTransport.ts";
 import type { Member } from "../../src/protocol/Committee.ts";
 import * as Genesis from "../../src/protocol/Genesis.ts";
 import { Height, NamespaceId, ValidatorId } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
-import { systemClock } from "../../src/runtime/clock.ts";
-import { silentLogger } from "../../src/runtime/logger.ts";
-import { systemRandom } from "../../src/runtime/random.ts";
-import { currentThread } from "../../src/runtime/workQueue.ts";
-import { fixedL1 } from "../engine/support/fixedL1.ts";
-import { memoryJournal } from "../engine/support/memoryJournal.ts";
-import { oneKey, plainSigner } from "../engine/support/plainSigner.ts";
 import { quickConfig } from "../simulation/world.ts";
 import { includedIn } from "../support/included.ts";
 import { memoryPayloads } from "../support/memoryPayloads.ts";
 import { createMemoryStore } from "../support/memoryStore.ts";
 import { readable, type ReadableNode } from "../support/readable.ts";
+import { fixedL1 } from "./engine/support/fixedL1.ts";
+import { memoryJournal } from "./engine/support/memoryJournal.ts";
+import { oneKey, plainSigner } from "./engine/support/plainSigner.ts";
 
 const bls = await createNativeBls();
 const running: Core[] = [];

@@ -1,22 +1,22 @@
 import { afterEach, describe, expect, it } from "vitest";
 
-import { numberOf, type Answer, type Question } from "../../src/chain/question.ts";
-import type { Message } from "../../src/mesh/message.ts";
+import { numberOf, type Answer, type Question } from "../../src/node/chain/question.ts";
+import type { Message } from "../../src/node/mesh/message.ts";
+import { NEAR_BLOCKS } from "../../src/node/sync/catchUp.ts";
 import * as Genesis from "../../src/protocol/Genesis.ts";
 import * as Header from "../../src/protocol/Header.ts";
 import { CommitteeId, Epoch, Height, NamespaceId, U64_MAX, View } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
 import * as Vote from "../../src/protocol/Vote.ts";
-import { NEAR_BLOCKS } from "../../src/sync/catchUp.ts";
-import { config, epoch, members, peerOf, signedBy } from "../engine/support/fourMembers.ts";
+import { config, epoch, members, peerOf, signedBy } from "./engine/support/fourMembers.ts";
 import {
   isolatedCore,
   stopAll,
   type IsolatedCore,
   type IsolatedOptions,
   type Said,
-} from "../engine/support/isolatedCore.ts";
-import { certify, chainOf, finalize, leaderIn } from "../engine/support/signedChain.ts";
+} from "./engine/support/isolatedCore.ts";
+import { certify, chainOf, finalize, leaderIn } from "./engine/support/signedChain.ts";
 
 afterEach(stopAll);
 

@@ -4,16 +4,16 @@ import { join } from "node:path";
 
 import { expect, it, onTestFinished } from "vitest";
 
-import { createNativeBls } from "../../src/crypto/blsNative.ts";
+import { localClusterConfig } from "../../localnet/localCluster.ts";
+import { createNativeBls } from "../../src/base/crypto/blsNative.ts";
+import { silentLogger } from "../../src/base/runtime/logger.ts";
+import { systemRandom } from "../../src/base/runtime/random.ts";
+import { nodeFileSystem } from "../../src/base/storage/nodeFileSystem.ts";
 import { readClusterFile } from "../../src/l1/deployment/clusterFile.ts";
-import { localClusterConfig } from "../../src/localnet/localCluster.ts";
 import { readSignerConfig } from "../../src/node/setup/signerConfig.ts";
 import { runSigner } from "../../src/node/setup/signerProcess.ts";
+import { createValidatorKeys } from "../../src/node/signer/validatorKeys.ts";
 import * as Genesis from "../../src/protocol/Genesis.ts";
-import { silentLogger } from "../../src/runtime/logger.ts";
-import { systemRandom } from "../../src/runtime/random.ts";
-import { createValidatorKeys } from "../../src/signer/validatorKeys.ts";
-import { nodeFileSystem } from "../../src/storage/nodeFileSystem.ts";
 import { book } from "../l1/fakeL1.ts";
 
 it("a remote signer logs `ready` only once a key can sign", async () => {

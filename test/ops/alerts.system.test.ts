@@ -12,11 +12,10 @@ import type { State } from "../../relayer/duties/duty.ts";
 import { createMetrics, type Metrics } from "../../relayer/metrics/metrics.ts";
 import { createRemoteMetrics } from "../../relayer/metrics/remoteMetrics.ts";
 import type { SlotRecord } from "../../relayer/tx/records.ts";
-import type { Output } from "../../src/consensus/output.ts";
-import { ZERO_HASH } from "../../src/crypto/hash.ts";
-import type { EngineObserver } from "../../src/engine/environment.ts";
-import { measureLag } from "../../src/gateway/lagMetrics.ts";
+import { ZERO_HASH } from "../../src/base/crypto/hash.ts";
 import type { LightClientState } from "../../src/l1/follower/l1View.ts";
+import type { EngineObserver } from "../../src/node/engine/environment.ts";
+import { measureLag } from "../../src/node/gateway/lagMetrics.ts";
 import type { NodeProblem } from "../../src/node/health/problems.ts";
 import { createConsensusMetrics, measuredSigner } from "../../src/node/metrics/consensusMetrics.ts";
 import { registerNodeMetrics } from "../../src/node/metrics/nodeMetrics.ts";
@@ -25,9 +24,10 @@ import {
   createMetrics as createSidecarMetrics,
   type Metrics as SidecarMetrics,
 } from "../../src/opstack/sidecar/metrics.ts";
+import type { Output } from "../../src/protocol/consensus/output.ts";
 import * as Genesis from "../../src/protocol/Genesis.ts";
 import { CommitteeId, Epoch, Height, ValidatorId, View } from "../../src/protocol/scalars.ts";
-import { config } from "../engine/support/fourMembers.ts";
+import { config } from "../node/engine/support/fourMembers.ts";
 import { manualClock, type ManualClock } from "../support/manualClock.ts";
 
 const RULES = fileURLToPath(new URL("../../ops/prometheus/alerts.yaml", import.meta.url));

@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
-import { EXIT_CONFIG } from "../../src/runtime/exitCode.ts";
+import { EXIT_CONFIG } from "../../src/base/runtime/exitCode.ts";
 import { provideDatabase } from "../relayer/support/backends.ts";
 import { temporaryFolder } from "../support/temporaryFolder.ts";
 

@@ -5,12 +5,12 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
 import { REQUESTS_PER_MINUTE_MAX, startHttp, type HttpServer } from "../../relayer/http/server.ts";
 import { createMetrics } from "../../relayer/metrics/metrics.ts";
-import { createApi, type Api } from "../../src/gateway/http/server.ts";
+import { systemClock } from "../../src/base/runtime/clock.ts";
+import { silentLogger } from "../../src/base/runtime/logger.ts";
+import { createApi, type Api } from "../../src/node/gateway/http/server.ts";
 import { createConductor } from "../../src/opstack/sidecar/conductor.ts";
 import { createMetrics as createSidecarMetrics } from "../../src/opstack/sidecar/metrics.ts";
-import { systemClock } from "../../src/runtime/clock.ts";
-import { silentLogger } from "../../src/runtime/logger.ts";
-import { memoryNode, type MemoryNode } from "../gateway/http/memoryNode.ts";
+import { memoryNode, type MemoryNode } from "../node/gateway/http/memoryNode.ts";
 import { Chain, config, makeCommittee } from "../support/chain.ts";
 
 const DOCUMENT = fileURLToPath(new URL("../../docs/operating/health.md", import.meta.url));

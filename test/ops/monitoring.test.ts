@@ -10,15 +10,15 @@ import { z } from "zod";
 
 import { createMetrics } from "../../relayer/metrics/metrics.ts";
 import { createRemoteMetrics } from "../../relayer/metrics/remoteMetrics.ts";
-import { createApiMetrics } from "../../src/gateway/http/routes/metrics.ts";
-import { measureLag } from "../../src/gateway/lagMetrics.ts";
-import { readRunbook } from "../../src/gateway/runbook.ts";
+import { systemClock } from "../../src/base/runtime/clock.ts";
+import { createApiMetrics } from "../../src/node/gateway/http/routes/metrics.ts";
+import { measureLag } from "../../src/node/gateway/lagMetrics.ts";
+import { readRunbook } from "../../src/node/gateway/runbook.ts";
 import { NODE_PROBLEMS } from "../../src/node/health/problems.ts";
 import { createConsensusMetrics, measuredSigner } from "../../src/node/metrics/consensusMetrics.ts";
 import { registerNodeMetrics } from "../../src/node/metrics/nodeMetrics.ts";
 import { createMetrics as createSignerMetrics } from "../../src/opstack/bond/metrics.ts";
 import { createMetrics as createSidecarMetrics } from "../../src/opstack/sidecar/metrics.ts";
-import { systemClock } from "../../src/runtime/clock.ts";
 import { metricsOf } from "./promql.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));

@@ -8,7 +8,7 @@ import { describe, expect, it } from "vitest";
 import { parse } from "yaml";
 import { z } from "zod";
 
-import { EXIT_CONFIG } from "../../src/runtime/exitCode.ts";
+import { EXIT_CONFIG } from "../../src/base/runtime/exitCode.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const SYSTEMD = join(ROOT, "ops/systemd");

@@ -1,7 +1,7 @@
 import { Wallet } from "ethers";
 import { describe, expect, it } from "vitest";
 
-import { fromHex, toHex } from "../../src/codec/hex.ts";
+import { fromHex, toHex } from "../../src/base/codec/hex.ts";
 import { hashOf, rootOf } from "../../src/opstack/blockHash.ts";
 import { parsePayload } from "../../src/opstack/payload.ts";
 import { recordedBlocks } from "./recordedBlocks.ts";

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 
-import { GRACE_MS, Problems } from "../../src/program/problems.ts";
-import { REPEAT_AFTER_MS } from "../../src/runtime/withoutRepeats.ts";
+import { GRACE_MS, Problems } from "../../src/base/program/problems.ts";
+import { REPEAT_AFTER_MS } from "../../src/base/runtime/withoutRepeats.ts";
 import { manualClock } from "../support/manualClock.ts";
 import { recordingLogger } from "../support/programWorld.ts";
 

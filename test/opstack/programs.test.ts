@@ -3,8 +3,9 @@ import { join } from "node:path";
 import { toBeHex, Wallet } from "ethers";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 
-import { ConfigError } from "../../src/config/configTable.ts";
-import { createRpc } from "../../src/http/rpcClient.ts";
+import { ConfigError } from "../../src/base/config/configTable.ts";
+import { createRpc } from "../../src/base/http/rpcClient.ts";
+import { nodeFileSystem } from "../../src/base/storage/nodeFileSystem.ts";
 import { readSignerConfig } from "../../src/opstack/bond/config.ts";
 import { bondKey, runBondSigner } from "../../src/opstack/bond/program.ts";
 import { createSigningRecord, openSigningRecord } from "../../src/opstack/bond/signingRecord.ts";
@@ -16,7 +17,6 @@ import { runSidecar } from "../../src/opstack/sidecar/run.ts";
 import { readTagsConfig } from "../../src/opstack/tags/config.ts";
 import { runTags } from "../../src/opstack/tags/run.ts";
 import { NamespaceId } from "../../src/protocol/scalars.ts";
-import { nodeFileSystem } from "../../src/storage/nodeFileSystem.ts";
 import {
   ADDRESS,
   brokenService,
@@ -37,7 +37,7 @@ import { readRecording } from "./checks/recorded.ts";
 
 type Flags = Readonly<Record<string, string>>;
 
-vi.mock(import("../../src/http/listen.ts"), async (original) => {
+vi.mock(import("../../src/base/http/listen.ts"), async (original) => {
   const { listenAtOnce } = await import("../support/listenAtOnce.ts");
   return listenAtOnce(await original());
 });

@@ -1,6 +1,7 @@
 import { describe, expect, it, onTestFinished } from "vitest";
 
-import { createServer } from "../../src/http/server.ts";
+import { createServer } from "../../src/base/http/server.ts";
+import { silentLogger } from "../../src/base/runtime/logger.ts";
 import {
   addRpcRoute,
   CallError,
@@ -9,7 +10,6 @@ import {
   SERVER_ERROR,
   type Handler,
 } from "../../src/opstack/rpcServer.ts";
-import { silentLogger } from "../../src/runtime/logger.ts";
 import { manualClock } from "../support/manualClock.ts";
 
 const TIMEOUT_MS = 1_000;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 
-import { toHex } from "../../src/codec/hex.ts";
+import { toHex } from "../../src/base/codec/hex.ts";
 import { trieRoot } from "../../src/opstack/blockHash.ts";
 import { hasVectors } from "../vectors/published.ts";
 import { trieVectors, type TrieVector } from "../vectors/tries.ts";

@@ -59,7 +59,7 @@ async function end(program: ChildProcess): Promise<void> {
 }
 
 function startNetwork(): ChildProcess {
-  const args = [join(ROOT, "src/localnet/main.ts"), "--data", data, "--no-rollups", "--no-join"];
+  const args = [join(ROOT, "localnet/main.ts"), "--data", data, "--no-rollups", "--no-join"];
   return spawn(process.execPath, args, { cwd: ROOT, stdio: ["ignore", "ignore", "inherit"] });
 }
 

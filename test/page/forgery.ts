@@ -1,14 +1,14 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
-import { nobleBls } from "../../src/crypto/blsNoble.ts";
-import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
-import type { LocalNetwork } from "../../src/localnet/network.ts";
+import type { LocalNetwork } from "../../localnet/network.ts";
+import { nobleBls } from "../../src/base/crypto/blsNoble.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
+import { readVotingKey } from "../../src/node/signer/validatorKeys.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import * as Header from "../../src/protocol/Header.ts";
+import type { FinalizedHeader } from "../../src/protocol/lightclient/finalizedHeader.ts";
 import * as Vote from "../../src/protocol/Vote.ts";
-import { expectPresent } from "../../src/runtime/assert.ts";
-import { readVotingKey } from "../../src/signer/validatorKeys.ts";
 
 /** Returns a tab script that replaces the worker's responses, keyed by URL without the query. `null` fails the request. */
 export function forgeResponses(responses: Readonly<Record<string, unknown>>): string {

@@ -1,8 +1,8 @@
 import fastify from "fastify";
 import { describe, expect, it, onTestFinished } from "vitest";
 
-import { readPage } from "../../src/api/pageFile.ts";
-import { expectPresent } from "../../src/runtime/assert.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
+import { readPage } from "../../src/protocol/api/pageFile.ts";
 import { chromium, startBrowser } from "./browser.ts";
 
 describe.runIf(chromium !== undefined)("a page behind a proxy", { timeout: 120_000 }, () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 
 import { BATCH_MAX, EthereumUnreachableError, RpcBatcher } from "../../page/chain/rpcBatcher.ts";
-import { RpcEndpoint } from "../../src/http/rpcEndpoint.ts";
+import { RpcEndpoint } from "../../src/base/http/rpcEndpoint.ts";
 import { manualClock } from "../support/manualClock.ts";
 
 interface Sent {

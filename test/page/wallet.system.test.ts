@@ -7,11 +7,11 @@ import { join } from "node:path";
 import { getAddress, parseEther, toQuantity } from "ethers";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
+import { ROOT } from "../../localnet/tools.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
+import { sleep, systemClock } from "../../src/base/runtime/clock.ts";
 import { openBrowserWallet } from "../../src/cli/browserWallet/browserWallet.ts";
-import { ROOT } from "../../src/localnet/tools.ts";
 import { developmentTokenAt, stakeTableAt } from "../../src/l1/contracts.ts";
-import { expectPresent } from "../../src/runtime/assert.ts";
-import { sleep, systemClock } from "../../src/runtime/clock.ts";
 import { startDeployedL1, type DeployedL1 } from "../l1/deployedL1.ts";
 import { chromium, startBrowser, type Browser, type Tab } from "./browser.ts";
 

@@ -2,18 +2,18 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { numberToBytesBE } from "@noble/curves/utils.js";
 
-import { toHex } from "../../src/codec/hex.ts";
-import { createNativeBls } from "../../src/crypto/blsNative.ts";
-import { hashBytes, keccakHash, type Hash } from "../../src/crypto/hash.ts";
-import * as merkle from "../../src/crypto/merkle.ts";
+import { toHex } from "../../src/base/codec/hex.ts";
+import { createNativeBls } from "../../src/base/crypto/blsNative.ts";
+import { hashBytes, keccakHash, type Hash } from "../../src/base/crypto/hash.ts";
+import * as merkle from "../../src/base/crypto/merkle.ts";
 import * as Certificate from "../../src/protocol/Certificate.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import * as Evidence from "../../src/protocol/Evidence.ts";
 import * as History from "../../src/protocol/History.ts";
 import { CommitteeId, Epoch, ValidatorId, View } from "../../src/protocol/scalars.ts";
 import * as Vote from "../../src/protocol/Vote.ts";
-import { DOMAIN } from "../vectors/vectors.ts";
 import { certificateOf } from "../support/certificateOf.ts";
+import { DOMAIN } from "../vectors/vectors.ts";
 
 const bls = await createNativeBls();
 const blockHash = (n: number): Hash => keccakHash(Uint8Array.of(n & 0xff, n >> 8));

@@ -1,8 +1,8 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 
-import { Writer } from "../../src/codec/writer.ts";
-import { keccakHash } from "../../src/crypto/hash.ts";
+import { Writer } from "../../src/base/codec/writer.ts";
+import { keccakHash } from "../../src/base/crypto/hash.ts";
 import type { BlockLimits } from "../../src/protocol/ClusterConfig.ts";
 import { LISTED_MAX } from "../../src/protocol/HandoverIndex.ts";
 import * as Payload from "../../src/protocol/Payload.ts";

@@ -4,10 +4,10 @@ import { TypedDataEncoder } from "ethers";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 
-import { codec } from "../../src/codec/codec.ts";
-import { toHex } from "../../src/codec/hex.ts";
-import { typeString, type StructType } from "../../src/crypto/typedData.ts";
-import { STRUCT as NETWORK } from "../../src/network/networkField.ts";
+import { codec } from "../../src/base/codec/codec.ts";
+import { toHex } from "../../src/base/codec/hex.ts";
+import { typeString, type StructType } from "../../src/base/crypto/typedData.ts";
+import { STRUCT as NETWORK } from "../../src/node/network/networkField.ts";
 import * as Domain from "../../src/protocol/Domain.ts";
 import * as Header from "../../src/protocol/Header.ts";
 import * as Registration from "../../src/protocol/Registration.ts";

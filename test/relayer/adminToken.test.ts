@@ -5,8 +5,8 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
 import { readRelayerConfig, type RelayerConfig } from "../../relayer/config.ts";
 import { findAdminToken, readAdminToken, restoreAdminToken } from "../../relayer/http/secrets.ts";
-import { ConfigError } from "../../src/config/configTable.ts";
-import { systemRandom } from "../../src/runtime/random.ts";
+import { ConfigError } from "../../src/base/config/configTable.ts";
+import { systemRandom } from "../../src/base/runtime/random.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporaryFolder.ts";
 import { DAMAGE, warningLog } from "./support/damage.ts";
 

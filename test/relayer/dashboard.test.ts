@@ -1,13 +1,13 @@
 import fastify, { type FastifyInstance } from "fastify";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
-import { isAuthorized } from "../../relayer/http/auth.ts";
 import { readRelayerConfig } from "../../relayer/config.ts";
-import { addDashboard, PAGE_JOBS_MAX } from "../../relayer/http/dashboard.ts";
 import { standalone, toIntent } from "../../relayer/duties/drafts.ts";
+import { isAuthorized } from "../../relayer/http/auth.ts";
+import { addDashboard, PAGE_JOBS_MAX } from "../../relayer/http/dashboard.ts";
 import { openQueue, queueName, type IntentQueue } from "../../relayer/queue.ts";
-import { systemClock } from "../../src/runtime/clock.ts";
-import { silentLogger } from "../../src/runtime/logger.ts";
+import { systemClock } from "../../src/base/runtime/clock.ts";
+import { silentLogger } from "../../src/base/runtime/logger.ts";
 import { campaignSize } from "../support/campaignSize.ts";
 import { openForTest, presentBackends, type OpenedBackend } from "./support/backends.ts";
 

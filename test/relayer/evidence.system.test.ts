@@ -1,13 +1,13 @@
 import * as z from "zod";
 import { afterEach, describe, expect, it } from "vitest";
 
-import * as Views from "../../src/api/views.ts";
-import { keccakHash, type Hash } from "../../src/crypto/hash.ts";
+import { keccakHash, type Hash } from "../../src/base/crypto/hash.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
+import * as Views from "../../src/protocol/api/views.ts";
 import { absentBitmap } from "../../src/protocol/Committee.ts";
 import type { Evidence } from "../../src/protocol/Evidence.ts";
 import { CommitteeId, Epoch, ValidatorId, View } from "../../src/protocol/scalars.ts";
 import * as Vote from "../../src/protocol/Vote.ts";
-import { expectPresent } from "../../src/runtime/assert.ts";
 import { nativeBls } from "../support/nativeBls.ts";
 import { until } from "../support/until.ts";
 import type { RunningRelayer } from "./support/runningRelayer.ts";

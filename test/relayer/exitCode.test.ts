@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
 
 import { KeyError } from "../../relayer/tx/signer.ts";
+import { describeWithStack } from "../../src/base/program/failure.ts";
+import { exitCodeOf } from "../../src/base/runtime/exitCode.ts";
 import { AddressBookError } from "../../src/l1/deployment/addressBook.ts";
-import { describeWithStack } from "../../src/program/failure.ts";
-import { exitCodeOf } from "../../src/runtime/exitCode.ts";
 
 describe("OPS-7: exit code 2 is only for what a restart cannot cure", () => {
   it.each<readonly [number, Error]>([

@@ -1,7 +1,7 @@
 import { Wallet } from "ethers";
 import { afterEach, describe, expect, it } from "vitest";
 
-import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
+import type { FinalizedHeader } from "../../src/protocol/lightclient/finalizedHeader.ts";
 import { Height } from "../../src/protocol/scalars.ts";
 import { until } from "../support/until.ts";
 import { provideDatabase } from "./support/backends.ts";

@@ -2,9 +2,9 @@ import { afterEach, describe, expect, it } from "vitest";
 
 import { encodeAdvance } from "../../relayer/duties/encode.ts";
 import { findDeepFork, findFork } from "../../relayer/duties/forks.ts";
-import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
 import type { Header } from "../../src/protocol/Header.ts";
-import { expectPresent } from "../../src/runtime/assert.ts";
+import type { FinalizedHeader } from "../../src/protocol/lightclient/finalizedHeader.ts";
 import { createWorld, type World } from "./support/world.ts";
 
 describe("FORK-2: two finalizations of different heights whose histories differ", () => {

@@ -1,11 +1,11 @@
 import { afterEach, describe, expect, it } from "vitest";
 
-import { keyHash } from "../../src/crypto/bls.ts";
+import { keyHash } from "../../src/base/crypto/bls.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
 import { leasesAt, lightClientAt, outagesAt } from "../../src/l1/contracts.ts";
 import { installArguments, type KeyFile } from "../../src/l1/lightClient/installation.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import * as Header from "../../src/protocol/Header.ts";
-import { expectPresent } from "../../src/runtime/assert.ts";
 import { until } from "../support/until.ts";
 import { firstCommittee } from "./support/deployment.ts";
 import { createWorld, type World } from "./support/world.ts";

@@ -4,10 +4,10 @@ import type { State } from "../../relayer/duties/duty.ts";
 import { measuredSigner } from "../../relayer/keys/measuredSigner.ts";
 import { createMetrics, type Metrics } from "../../relayer/metrics/metrics.ts";
 import { KeyError, SignerUnavailableError } from "../../relayer/tx/signer.ts";
-import { ZERO_HASH } from "../../src/crypto/hash.ts";
+import { ZERO_HASH } from "../../src/base/crypto/hash.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
 import { Endpoints } from "../../src/l1/rpc/endpoints.ts";
 import { CommitteeId, Epoch, Height } from "../../src/protocol/scalars.ts";
-import { expectPresent } from "../../src/runtime/assert.ts";
 import { manualClock } from "../support/manualClock.ts";
 import { TestChain } from "./support/chain.ts";
 

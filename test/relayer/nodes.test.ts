@@ -4,8 +4,8 @@ import type { AddressInfo } from "node:net";
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 
 import { createNodes, REPEAT_DELAYS_MS } from "../../relayer/nodes/httpNodes.ts";
-import { systemClock, type Clock } from "../../src/runtime/clock.ts";
-import { silentLogger } from "../../src/runtime/logger.ts";
+import { systemClock, type Clock } from "../../src/base/runtime/clock.ts";
+import { silentLogger } from "../../src/base/runtime/logger.ts";
 import { manualClock } from "../support/manualClock.ts";
 import { until } from "../support/until.ts";
 import { saltOf, TestChain } from "./support/chain.ts";

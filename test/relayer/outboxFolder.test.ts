@@ -7,7 +7,7 @@ import { standalone, toIntent } from "../../relayer/duties/drafts.ts";
 import { openOutboxFolder } from "../../relayer/outboxFolder.ts";
 import { KeyInUseError, openLevelStore, type LevelStore } from "../../relayer/tx/levelStore.ts";
 import { encodeRecord, recordKey, type IntentRecord } from "../../relayer/tx/records.ts";
-import { systemClock } from "../../src/runtime/clock.ts";
+import { systemClock } from "../../src/base/runtime/clock.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporaryFolder.ts";
 import { DAMAGE, warningLog } from "./support/damage.ts";
 

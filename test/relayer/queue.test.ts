@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
+import { toIntent, standalone } from "../../relayer/duties/drafts.ts";
 import { openQueue, queueName, startWorker, type IntentQueue } from "../../relayer/queue.ts";
 import type { Intent } from "../../relayer/tx/intent.ts";
 import type { IntentStatus } from "../../relayer/tx/intentStatus.ts";
-import { toIntent, standalone } from "../../relayer/duties/drafts.ts";
-import { ZERO_HASH } from "../../src/crypto/hash.ts";
-import { systemClock } from "../../src/runtime/clock.ts";
-import { silentLogger } from "../../src/runtime/logger.ts";
+import { ZERO_HASH } from "../../src/base/crypto/hash.ts";
+import { systemClock } from "../../src/base/runtime/clock.ts";
+import { silentLogger } from "../../src/base/runtime/logger.ts";
 import { campaignSize } from "../support/campaignSize.ts";
 import { until } from "../support/until.ts";
 import { openForTest, presentBackends, type OpenedBackend } from "./support/backends.ts";

@@ -4,10 +4,10 @@ import { setImmediate } from "node:timers/promises";
 
 import { describe, expect, it } from "vitest";
 
+import type { Ports } from "../../relayer/assemble.ts";
 import { diskProbe, sourceProbe } from "../../relayer/readiness/probes.ts";
 import { PROBE_AGAIN_MS, PROBE_EVERY_MS, Readiness, REPORT_EVERY_MS } from "../../relayer/readiness/readiness.ts";
-import type { Ports } from "../../relayer/assemble.ts";
-import { silentLogger, type LogFields } from "../../src/runtime/logger.ts";
+import { silentLogger, type LogFields } from "../../src/base/runtime/logger.ts";
 import { manualClock } from "../support/manualClock.ts";
 import { temporaryFolder } from "../support/temporaryFolder.ts";
 

@@ -1,7 +1,7 @@
 import * as z from "zod";
 import { afterEach, describe, expect, it } from "vitest";
 
-import * as Wire from "../../src/api/wire.ts";
+import * as Wire from "../../src/protocol/api/wire.ts";
 import { until } from "../support/until.ts";
 import { createWorld, type World } from "./support/world.ts";
 

@@ -7,9 +7,9 @@ import type { ClientReader } from "../../relayer/l1/reader.ts";
 import type { StakeState } from "../../relayer/l1/stakeState.ts";
 import type { Nodes } from "../../relayer/nodes/nodes.ts";
 import { Rounds, UNQUEUED_MAX } from "../../relayer/round.ts";
+import { silentLogger } from "../../src/base/runtime/logger.ts";
 import type { Committee } from "../../src/protocol/Committee.ts";
 import { CommitteeId, Epoch, Height } from "../../src/protocol/scalars.ts";
-import { silentLogger } from "../../src/runtime/logger.ts";
 
 const CLIENT: State["client"] = {
   height: Height(0n),

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { Failures, FAILURES_TOLERATED } from "../../relayer/failures.ts";
 import { createMetrics } from "../../relayer/metrics/metrics.ts";
 import { notingBroadcasts } from "../../relayer/session.ts";
-import { systemClock } from "../../src/runtime/clock.ts";
+import { systemClock } from "../../src/base/runtime/clock.ts";
 
 it.each([
   ["unfunded", "the account has too little ether"],

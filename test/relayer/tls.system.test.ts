@@ -4,7 +4,7 @@ import { join } from "node:path";
 
 import { afterEach, describe, expect, it } from "vitest";
 
-import { freePorts } from "../../src/localnet/ports.ts";
+import { freePorts } from "../../localnet/ports.ts";
 import { temporaryFolder } from "../support/temporaryFolder.ts";
 import { presentBackends, redisServerPath } from "./support/backends.ts";
 import { untilAnswering } from "./support/redisServer.ts";

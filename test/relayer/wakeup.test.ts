@@ -2,8 +2,8 @@ import { expect, it } from "vitest";
 
 import { Failures } from "../../relayer/failures.ts";
 import { runSession } from "../../relayer/session.ts";
-import { silentLogger } from "../../src/runtime/logger.ts";
-import { Notifier } from "../../src/runtime/notifier.ts";
+import { silentLogger } from "../../src/base/runtime/logger.ts";
+import { Notifier } from "../../src/base/runtime/notifier.ts";
 import { manualClock } from "../support/manualClock.ts";
 
 it("a wait ends on a notification, on an earlier unconsumed notification, or on its timeout", async () => {

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 
+import { systemClock } from "../../src/base/runtime/clock.ts";
 import { CommitteeId, Epoch } from "../../src/protocol/scalars.ts";
-import { systemClock } from "../../src/runtime/clock.ts";
 import { createClient, ENDPOINTS_MAX } from "../../src/sdk/createClient.ts";
 import { CACHED_COMMITTEES_MAX, cachedCommittees, type CommitteeSource } from "../../src/sdk/trust/committees.ts";
 import { createTrust, REMEMBERED_HEADERS_MAX } from "../../src/sdk/trust/trust.ts";

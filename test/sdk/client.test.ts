@@ -4,8 +4,8 @@ import { connect, createServer as createProxy } from "node:net";
 import { Wallet } from "ethers";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 
-import { toHex } from "../../src/codec/hex.ts";
-import { keccakHash } from "../../src/crypto/hash.ts";
+import { toHex } from "../../src/base/codec/hex.ts";
+import { keccakHash } from "../../src/base/crypto/hash.ts";
 import * as Header from "../../src/protocol/Header.ts";
 import { CommitteeId, Epoch, Height, NamespaceId } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";

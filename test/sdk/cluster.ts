@@ -1,10 +1,10 @@
-import { createApi, type Api } from "../../src/gateway/http/server.ts";
+import { systemClock } from "../../src/base/runtime/clock.ts";
+import { silentLogger } from "../../src/base/runtime/logger.ts";
+import { createApi, type Api } from "../../src/node/gateway/http/server.ts";
 import * as Header from "../../src/protocol/Header.ts";
-import { systemClock } from "../../src/runtime/clock.ts";
-import { silentLogger } from "../../src/runtime/logger.ts";
 import { createClient, pinnedCommittees, type Client, type ClientOptions, type Network } from "../../src/sdk/index.ts";
 import type { Fetch } from "../../src/sdk/transport/transport.ts";
-import { memoryNode, type MemoryNode } from "../gateway/http/memoryNode.ts";
+import { memoryNode, type MemoryNode } from "../node/gateway/http/memoryNode.ts";
 import { bls, Chain, config, domain, EPOCH_LENGTH, GENESIS_MS, genesis, makeCommittee } from "../support/chain.ts";
 
 export const network: Network = {

@@ -15,12 +15,12 @@ export interface BrokenRule {
 }
 
 const edit = (file: string, text: string, replacement: string): Edit => ({ file, text, replacement });
-const SAFETY = "src/consensus/safety.ts";
-const SETTLE = "src/consensus/settle.ts";
-const ANCESTRY = "src/consensus/ancestry.ts";
-const HEADER_RULES = "src/consensus/headerRules.ts";
-const TIMER = "src/consensus/rules/onTimer.ts";
-const CERTIFICATES = "src/consensus/certificates.ts";
+const SAFETY = "src/protocol/consensus/safety.ts";
+const SETTLE = "src/protocol/consensus/settle.ts";
+const ANCESTRY = "src/protocol/consensus/ancestry.ts";
+const HEADER_RULES = "src/protocol/consensus/headerRules.ts";
+const TIMER = "src/protocol/consensus/rules/onTimer.ts";
+const CERTIFICATES = "src/protocol/consensus/certificates.ts";
 const MAY_VOTE = "src/node/core/mayVote.ts";
 const QUORUM = "return (2n * total) / 3n + 1n;";
 
@@ -78,7 +78,7 @@ export const BROKEN_RULES: Readonly<Record<string, BrokenRule>> = {
   },
   "SAFE-6": {
     why: "nodes build on blocks without having their payloads",
-    edits: [edit("src/consensus/state.ts", `&& state.blocks.get(block)?.verdict === "valid" ?`, "?")],
+    edits: [edit("src/protocol/consensus/state.ts", `&& state.blocks.get(block)?.verdict === "valid" ?`, "?")],
   },
   "QUORUM-1.half": {
     why: "half of the weight is a quorum",
@@ -96,7 +96,7 @@ export const BROKEN_RULES: Readonly<Record<string, BrokenRule>> = {
     why: "vote signatures are not verified",
     edits: [
       edit(
-        "src/engine/inbox/signatureChecks.ts",
+        "src/node/engine/inbox/signatureChecks.ts",
         "const sum = bls.verifiedSum(keys, digest, signatures);",
         "const sum = bls.aggregate(signatures);",
       ),
@@ -149,7 +149,7 @@ export const BROKEN_RULES: Readonly<Record<string, BrokenRule>> = {
   "REC-1": {
     why: "a node forgets its votes on restart",
     isRecordless: true,
-    edits: [edit("src/consensus/recover.ts", "      replayVote(draft, record.vote);\n", "")],
+    edits: [edit("src/protocol/consensus/recover.ts", "      replayVote(draft, record.vote);\n", "")],
   },
   "ETH-14.unknown": {
     why: "a node that has not read L1 assumes that the light client is live",
@@ -161,13 +161,15 @@ export const BROKEN_RULES: Readonly<Record<string, BrokenRule>> = {
   },
   "INDEX-3": {
     why: "a handover's index does not record when data was published",
-    edits: [edit("src/engine/indexer.ts", "this.#tree.add(height, listed);", "this.#tree.add(Height(0n), listed);")],
+    edits: [
+      edit("src/node/engine/indexer.ts", "this.#tree.add(height, listed);", "this.#tree.add(Height(0n), listed);"),
+    ],
   },
   "DA-11": {
     why: "payloads are not served to nodes that could not rebuild them",
     edits: [
       edit(
-        "src/chain/serve.ts",
+        "src/node/chain/serve.ts",
         "    if (payload === undefined) missing.push(block);",
         "    if (block !== undefined) missing.push(block);",
       ),
@@ -177,7 +179,7 @@ export const BROKEN_RULES: Readonly<Record<string, BrokenRule>> = {
     why: "a payload is not compared with the header's table",
     edits: [
       edit(
-        "src/mempool/openPayload.ts",
+        "src/node/mempool/openPayload.ts",
         "NamespaceTable.root(Payload.table(opened.namespaces)) === namespaces",
         "true",
       ),

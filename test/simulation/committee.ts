@@ -1,4 +1,4 @@
-import type { Random } from "../../src/runtime/random.ts";
+import type { Random } from "../../src/base/runtime/random.ts";
 import { BEHAVIOURS, TARGETED_BEHAVIOURS } from "./byzantine/all.ts";
 import { below, pick } from "./faults.ts";
 import type { ValidatorPlan } from "./world.ts";

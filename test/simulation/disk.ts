@@ -1,9 +1,9 @@
-import { openPayloadFiles, type PayloadFiles } from "../../src/chain/payloadFiles.ts";
-import type { Hash } from "../../src/crypto/hash.ts";
-import type { Random } from "../../src/runtime/random.ts";
-import type { Clock } from "../../src/runtime/clock.ts";
-import { FileSystemError, type FileHandle, type FileSystem } from "../../src/storage/fileSystem.ts";
-import type { Operation, Range, Store } from "../../src/storage/store.ts";
+import type { Hash } from "../../src/base/crypto/hash.ts";
+import type { Clock } from "../../src/base/runtime/clock.ts";
+import type { Random } from "../../src/base/runtime/random.ts";
+import { FileSystemError, type FileHandle, type FileSystem } from "../../src/base/storage/fileSystem.ts";
+import type { Operation, Range, Store } from "../../src/base/storage/store.ts";
+import { openPayloadFiles, type PayloadFiles } from "../../src/node/chain/payloadFiles.ts";
 
 export const PAYLOADS_DIRECTORY = "payloads";
 /** Small, so that every run fills several. */

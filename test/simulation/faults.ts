@@ -1,7 +1,7 @@
-import type { Random } from "../../src/runtime/random.ts";
+import type { Random } from "../../src/base/runtime/random.ts";
 import { PAYLOADS_DIRECTORY } from "./disk.ts";
-import { CALM, type LinkConditions } from "./network.ts";
 import type { Machine } from "./machine.ts";
+import { CALM, type LinkConditions } from "./network.ts";
 import type { World } from "./world.ts";
 
 /** How often each fault was injected. */

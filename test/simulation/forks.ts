@@ -1,4 +1,4 @@
-import type { Random } from "../../src/runtime/random.ts";
+import type { Random } from "../../src/base/runtime/random.ts";
 import { checkAccountability, convictedWeight } from "./checkers/accountability.ts";
 import { checkAgreement } from "./checkers/agreement.ts";
 import { checkSlashable } from "./checkers/slashable.ts";

@@ -1,8 +1,8 @@
-import type { ResumeRequest } from "../../src/api/resume.ts";
+import type { Random } from "../../src/base/runtime/random.ts";
 import type { AppliedResume } from "../../src/l1/follower/l1View.ts";
+import type { ResumeRequest } from "../../src/protocol/api/resume.ts";
 import { quorum, totalWeight, type Committee } from "../../src/protocol/Committee.ts";
 import { CommitteeId, Epoch, Height } from "../../src/protocol/scalars.ts";
-import type { Random } from "../../src/runtime/random.ts";
 import type { ReadableNode } from "../support/readable.ts";
 import { lineageOf } from "./checkers/lineage.ts";
 import { below, pick, type FaultCounts } from "./faults.ts";

@@ -1,7 +1,7 @@
-import { hashBytes, keccakHash, type Hash } from "../../src/crypto/hash.ts";
+import { hashBytes, keccakHash, type Hash } from "../../src/base/crypto/hash.ts";
 import type { Anchor, AppliedResume, L1View, LightClientState, Position } from "../../src/l1/follower/l1View.ts";
-import type { Lease } from "../../src/protocol/Lease.ts";
 import type { Committee } from "../../src/protocol/Committee.ts";
+import type { Lease } from "../../src/protocol/Lease.ts";
 import { CommitteeId } from "../../src/protocol/scalars.ts";
 import type { Scheduler } from "./virtualTime.ts";
 

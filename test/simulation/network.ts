@@ -1,3 +1,4 @@
+import type { Random } from "../../src/base/runtime/random.ts";
 import type {
   MessageHandler,
   Offence,
@@ -6,8 +7,7 @@ import type {
   PeerId,
   SendResult,
   Transport,
-} from "../../src/network/transport.ts";
-import type { Random } from "../../src/runtime/random.ts";
+} from "../../src/node/network/transport.ts";
 import type { ProcessClock, Scheduler } from "./virtualTime.ts";
 
 /** The network conditions, which the fault plan changes during a run. */

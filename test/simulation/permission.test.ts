@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
 
-import { ZERO_HASH } from "../../src/crypto/hash.ts";
+import { ZERO_HASH } from "../../src/base/crypto/hash.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
 import type { AppliedResume } from "../../src/l1/follower/l1View.ts";
 import { Epoch, Height } from "../../src/protocol/scalars.ts";
-import { expectPresent } from "../../src/runtime/assert.ts";
 import { checkPermission, GRACE_MS, type Reading } from "./checkers/permission.ts";
 import { judge } from "./verdict.ts";
 import { World } from "./world.ts";

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 
-import { keccakHash } from "../../src/crypto/hash.ts";
+import { keccakHash } from "../../src/base/crypto/hash.ts";
 import { CommitteeId, Epoch, View } from "../../src/protocol/scalars.ts";
 import * as Vote from "../../src/protocol/Vote.ts";
 import { checkPledges } from "./checkers/pledges.ts";

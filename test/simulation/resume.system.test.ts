@@ -1,12 +1,12 @@
 import { describe, expect, it } from "vitest";
 
-import type { FinalizedBlock } from "../../src/api/history.ts";
-import type { ResumeRefusal, ResumeRequest } from "../../src/api/resume.ts";
-import { ZERO_HASH } from "../../src/crypto/hash.ts";
+import { ZERO_HASH } from "../../src/base/crypto/hash.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
 import type { AppliedResume } from "../../src/l1/follower/l1View.ts";
+import type { FinalizedBlock } from "../../src/protocol/api/history.ts";
+import type { ResumeRefusal, ResumeRequest } from "../../src/protocol/api/resume.ts";
 import { CommitteeId, Epoch, Height } from "../../src/protocol/scalars.ts";
-import { expectPresent } from "../../src/runtime/assert.ts";
-import { isolatedCore, stopAll } from "../engine/support/isolatedCore.ts";
+import { isolatedCore, stopAll } from "../node/engine/support/isolatedCore.ts";
 import { createMemoryStore } from "../support/memoryStore.ts";
 import { seededRandom } from "../support/seededRandom.ts";
 import { checkPledges } from "./checkers/pledges.ts";

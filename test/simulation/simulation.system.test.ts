@@ -3,7 +3,7 @@ import { promisify } from "node:util";
 
 import { describe, expect, it } from "vitest";
 
-import { createNativeBls } from "../../src/crypto/blsNative.ts";
+import { createNativeBls } from "../../src/base/crypto/blsNative.ts";
 import { firstNotice } from "./sabotage.ts";
 import { runScenario } from "./scenario.ts";
 import type { World } from "./world.ts";

@@ -1,6 +1,6 @@
-import type { Bls } from "../../src/crypto/bls.ts";
-import type { Clock } from "../../src/runtime/clock.ts";
-import type { Thread } from "../../src/runtime/workQueue.ts";
+import type { Bls } from "../../src/base/crypto/bls.ts";
+import type { Clock } from "../../src/base/runtime/clock.ts";
+import type { Thread } from "../../src/base/runtime/workQueue.ts";
 
 /** CPU costs on one core of an ordinary server, measured with the native library. */
 const MESSAGE_MS = 0.05;

@@ -1,7 +1,7 @@
-import { toHex } from "../../src/codec/hex.ts";
+import { toHex } from "../../src/base/codec/hex.ts";
+import type { Random } from "../../src/base/runtime/random.ts";
 import { NamespaceId } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
-import type { Random } from "../../src/runtime/random.ts";
 import { below, pick } from "./faults.ts";
 import type { World } from "./world.ts";
 

@@ -1,6 +1,6 @@
 import { setImmediate } from "node:timers/promises";
 
-import type { CancelTimer, Clock } from "../../src/runtime/clock.ts";
+import type { CancelTimer, Clock } from "../../src/base/runtime/clock.ts";
 
 interface Planned {
   readonly atMs: number;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 
-import { peerIdFromKey } from "../../src/network/transport.ts";
+import { peerIdFromKey } from "../../src/node/network/transport.ts";
 import * as Header from "../../src/protocol/Header.ts";
 import { NamespaceId } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";

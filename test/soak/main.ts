@@ -1,5 +1,5 @@
-import { VALIDATORS_MAX, VALIDATORS_MIN } from "../../src/localnet/options.ts";
-import { whole } from "../../src/program/options.ts";
+import { VALIDATORS_MAX, VALIDATORS_MIN } from "../../localnet/options.ts";
+import { whole } from "../../src/base/program/options.ts";
 import { commandLine, positive } from "../support/commandLine.ts";
 import { failuresOf, runSoak } from "./soak.ts";
 

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 
 import { z } from "zod";
 
-import { sleep, systemClock } from "../../src/runtime/clock.ts";
+import { sleep, systemClock } from "../../src/base/runtime/clock.ts";
 
 const KIBIBYTE = 1024;
 

@@ -1,14 +1,14 @@
-import { heightOf } from "../../src/localnet/scenario.ts";
-import { createLayout } from "../../src/localnet/layout.ts";
-import { bringUp, type LocalNetwork } from "../../src/localnet/network.ts";
-import { createProcesses, describeExit, type Managed } from "../../src/localnet/processes.ts";
-import { createProgress } from "../../src/localnet/progress.ts";
-import type { LocalValidator } from "../../src/localnet/validators.ts";
-import { blockPage, evidencePage } from "../../src/api/views.ts";
-import { sleep, systemClock } from "../../src/runtime/clock.ts";
-import { systemRandom } from "../../src/runtime/random.ts";
-import { freePorts } from "../../src/localnet/ports.ts";
-import { expectPresent } from "../../src/runtime/assert.ts";
+import { createLayout } from "../../localnet/layout.ts";
+import { bringUp, type LocalNetwork } from "../../localnet/network.ts";
+import { freePorts } from "../../localnet/ports.ts";
+import { createProcesses, describeExit, type Managed } from "../../localnet/processes.ts";
+import { createProgress } from "../../localnet/progress.ts";
+import { heightOf } from "../../localnet/scenario.ts";
+import type { LocalValidator } from "../../localnet/validators.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
+import { sleep, systemClock } from "../../src/base/runtime/clock.ts";
+import { systemRandom } from "../../src/base/runtime/random.ts";
+import { blockPage, evidencePage } from "../../src/protocol/api/views.ts";
 import { heldBy, residentBytes, type HeldMemory } from "./memory.ts";
 import { createUsers, type Users, type UsersReport } from "./users.ts";
 

@@ -1,8 +1,8 @@
-import type { LocalNetwork } from "../../src/localnet/network.ts";
-import type { Hash } from "../../src/crypto/hash.ts";
+import type { LocalNetwork } from "../../localnet/network.ts";
+import type { Hash } from "../../src/base/crypto/hash.ts";
+import { sleep, systemClock } from "../../src/base/runtime/clock.ts";
+import { systemRandom } from "../../src/base/runtime/random.ts";
 import { Height, NamespaceId } from "../../src/protocol/scalars.ts";
-import { sleep, systemClock } from "../../src/runtime/clock.ts";
-import { systemRandom } from "../../src/runtime/random.ts";
 import type { Client } from "../../src/sdk/client.ts";
 import { SdkError } from "../../src/sdk/errors.ts";
 

@@ -4,7 +4,7 @@ import type { Readable } from "node:stream";
 
 import { JsonRpcProvider, Network, toQuantity } from "ethers";
 
-import { anvilBinary } from "../../src/localnet/anvil.ts";
+import { anvilBinary } from "../../localnet/anvil.ts";
 
 export const CHAIN_ID = 31_337;
 /** anvil's first development account. */

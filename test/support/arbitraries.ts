@@ -1,6 +1,6 @@
 import fc from "fast-check";
 
-import { hashFromBytes } from "../../src/crypto/hash.ts";
+import { hashFromBytes } from "../../src/base/crypto/hash.ts";
 import type * as Header from "../../src/protocol/Header.ts";
 import { CommitteeId, Epoch, Height, View } from "../../src/protocol/scalars.ts";
 

@@ -1,8 +1,8 @@
-import type { Bls } from "../../src/crypto/bls.ts";
+import type { Bls } from "../../src/base/crypto/bls.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
 import type { Certificate } from "../../src/protocol/Certificate.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import type * as Vote from "../../src/protocol/Vote.ts";
-import { expectPresent } from "../../src/runtime/assert.ts";
 
 /** The certificate of votes by different members that all sign `vote`. */
 export function certificateOf(

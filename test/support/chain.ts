@@ -1,6 +1,5 @@
-import { createNativeBls } from "../../src/crypto/blsNative.ts";
-import { hashBytes, hashFromBytes, keccakHash, type Hash } from "../../src/crypto/hash.ts";
-import type { FinalizedHeader } from "../../src/lightclient/finalizedHeader.ts";
+import { createNativeBls } from "../../src/base/crypto/blsNative.ts";
+import { hashBytes, hashFromBytes, keccakHash, type Hash } from "../../src/base/crypto/hash.ts";
 import * as Certificate from "../../src/protocol/Certificate.ts";
 import * as ClusterConfig from "../../src/protocol/ClusterConfig.ts";
 import type * as Committee from "../../src/protocol/Committee.ts";
@@ -8,6 +7,7 @@ import type { Domain } from "../../src/protocol/Domain.ts";
 import * as Genesis from "../../src/protocol/Genesis.ts";
 import * as Header from "../../src/protocol/Header.ts";
 import * as History from "../../src/protocol/History.ts";
+import type { FinalizedHeader } from "../../src/protocol/lightclient/finalizedHeader.ts";
 import * as NamespaceTable from "../../src/protocol/NamespaceTable.ts";
 import * as Payload from "../../src/protocol/Payload.ts";
 import { CommitteeId, Epoch, Height, NO_COMMITTEE, ValidatorId, View } from "../../src/protocol/scalars.ts";

@@ -1,6 +1,6 @@
-import { concatBytes, equalBytes } from "../../src/codec/hex.ts";
-import { PUBLIC_KEY_BYTES, SIGNATURE_BYTES, type Bls } from "../../src/crypto/bls.ts";
-import { keccak256 } from "../../src/crypto/hash.ts";
+import { concatBytes, equalBytes } from "../../src/base/codec/hex.ts";
+import { PUBLIC_KEY_BYTES, SIGNATURE_BYTES, type Bls } from "../../src/base/crypto/bls.ts";
+import { keccak256 } from "../../src/base/crypto/hash.ts";
 
 /**
  * A cheap stand-in for BLS. It binds key and message and aggregates like BLS, but anyone can forge it. Simulated

@@ -1,7 +1,7 @@
-import type { Hash } from "../../src/crypto/hash.ts";
-import type { ReadableNode } from "./readable.ts";
+import type { Hash } from "../../src/base/crypto/hash.ts";
 import { Height } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
+import type { ReadableNode } from "./readable.ts";
 
 interface Seen {
   readonly keys: Set<string>;

@@ -1,4 +1,4 @@
-import type * as Listen from "../../src/http/listen.ts";
+import type * as Listen from "../../src/base/http/listen.ts";
 
 /** A mock of `listen.ts` that does not pause between its attempts. Those have their own test, and would only make others slow. */
 export function listenAtOnce(real: typeof Listen): typeof Listen {

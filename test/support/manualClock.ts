@@ -1,4 +1,4 @@
-import type { Clock } from "../../src/runtime/clock.ts";
+import type { Clock } from "../../src/base/runtime/clock.ts";
 
 export interface ManualClock extends Clock {
   /** Advances the time, and fires due timers in order. */

@@ -1,5 +1,5 @@
-import { assert } from "../../src/runtime/assert.ts";
-import type { HashLog } from "../../src/lightclient/historyTree.ts";
+import { assert } from "../../src/base/runtime/assert.ts";
+import type { HashLog } from "../../src/protocol/lightclient/historyTree.ts";
 
 const HASH_BYTES = 32;
 const INITIAL_HASHES = 1024;

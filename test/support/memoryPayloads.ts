@@ -1,6 +1,6 @@
-import { openPayloadFiles, type PayloadFiles } from "../../src/chain/payloadFiles.ts";
+import { openPayloadFiles, type PayloadFiles } from "../../src/node/chain/payloadFiles.ts";
+import { SimulatedDisk } from "../base/storage/simulatedFileSystem.ts";
 import { seededRandom } from "./seededRandom.ts";
-import { SimulatedDisk } from "../storage/simulatedFileSystem.ts";
 
 /** Real payload files on an in-memory disk. Reopening them on the same disk simulates a restart. */
 export function memoryPayloads(disk = new SimulatedDisk(seededRandom(1n)), fileBytes?: number): Promise<PayloadFiles> {

@@ -1,5 +1,5 @@
-import { assert, expectPresent } from "../../src/runtime/assert.ts";
-import { assertBatch, type Entry, type Operation, type Range, type Store } from "../../src/storage/store.ts";
+import { assert, expectPresent } from "../../src/base/runtime/assert.ts";
+import { assertBatch, type Entry, type Operation, type Range, type Store } from "../../src/base/storage/store.ts";
 
 /** Converts bytes to Latin-1 text, which sorts in the same order. */
 function toText(bytes: Uint8Array): string {

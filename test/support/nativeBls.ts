@@ -1,4 +1,4 @@
-import { createNativeBls } from "../../src/crypto/blsNative.ts";
+import { createNativeBls } from "../../src/base/crypto/blsNative.ts";
 
 /** For fixtures, whose signatures are not under test. blst signs many times faster than noble. */
 export const nativeBls = await createNativeBls();

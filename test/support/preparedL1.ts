@@ -1,4 +1,4 @@
-import { systemClock } from "../../src/runtime/clock.ts";
+import { systemClock } from "../../src/base/runtime/clock.ts";
 import { startAnvil, type Anvil, type AnvilOptions } from "./anvil.ts";
 import { oncePerRun } from "./oncePerRun.ts";
 

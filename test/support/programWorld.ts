@@ -7,8 +7,8 @@ import fastify from "fastify";
 import { onTestFinished, vi } from "vitest";
 import * as z from "zod";
 
-import { freePorts } from "../../src/localnet/ports.ts";
-import type { LogFields, Logger } from "../../src/runtime/logger.ts";
+import { freePorts } from "../../localnet/ports.ts";
+import type { LogFields, Logger } from "../../src/base/runtime/logger.ts";
 
 /** The surroundings of one OP Stack program or market maker: files, stand-ins for its nodes, and its log. */
 

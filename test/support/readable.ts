@@ -1,6 +1,6 @@
-import type { NodeStatus } from "../../src/api/health.ts";
-import type { FinalizedBlock } from "../../src/api/history.ts";
 import type { Core } from "../../src/node/core/core.ts";
+import type { NodeStatus } from "../../src/protocol/api/health.ts";
+import type { FinalizedBlock } from "../../src/protocol/api/history.ts";
 import type { ClusterConfig } from "../../src/protocol/ClusterConfig.ts";
 import * as Header from "../../src/protocol/Header.ts";
 import * as Payload from "../../src/protocol/Payload.ts";

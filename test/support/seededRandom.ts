@@ -1,4 +1,4 @@
-import type { Random } from "../../src/runtime/random.ts";
+import type { Random } from "../../src/base/runtime/random.ts";
 
 /**
  * A reproducible generator for tests: SplitMix64 (Steele, Lea, Flood, "Fast splittable pseudorandom number

@@ -1,4 +1,4 @@
-import { systemClock, type Clock } from "../../src/runtime/clock.ts";
+import { systemClock, type Clock } from "../../src/base/runtime/clock.ts";
 
 export interface SkippingClock extends Clock {
   /** Jumps ahead, and fires the timers that have become due. */

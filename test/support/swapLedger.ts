@@ -1,10 +1,10 @@
 import type { Provider } from "ethers";
 
+import { percentile } from "../../localnet/chainWatch.ts";
+import { openChain } from "../../localnet/l1Node.ts";
+import type { LocalChain } from "../../localnet/swaps/chain.ts";
+import { sleep, systemClock } from "../../src/base/runtime/clock.ts";
 import { developmentTokenAt, swapsAt } from "../../src/l1/contracts.ts";
-import { openChain } from "../../src/localnet/l1Node.ts";
-import type { LocalChain } from "../../src/localnet/swaps/chain.ts";
-import { percentile } from "../../src/localnet/chainWatch.ts";
-import { sleep, systemClock } from "../../src/runtime/clock.ts";
 
 /** Counts of all swaps, taken from the chains and not from either party's records. */
 export interface SwapLedger {

@@ -1,4 +1,4 @@
-import { sleep, systemClock } from "../../src/runtime/clock.ts";
+import { sleep, systemClock } from "../../src/base/runtime/clock.ts";
 
 const TIMEOUT_MS = 90_000;
 const FIRST_POLL_MS = 2;

@@ -5,13 +5,13 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import * as z from "zod";
 
-import * as Views from "../../src/api/views.ts";
-import * as Wire from "../../src/api/wire.ts";
-import { keccakHash } from "../../src/crypto/hash.ts";
+import { keccakHash } from "../../src/base/crypto/hash.ts";
 import { askForMembers, requestHealth } from "../../src/node/admin/adminClient.ts";
 import { openAdminSocket } from "../../src/node/admin/adminSocket.ts";
+import { decodeRequest, decodeResponse, encodeRequest, encodeResponse } from "../../src/node/signer/remoteMessages.ts";
+import * as Views from "../../src/protocol/api/views.ts";
+import * as Wire from "../../src/protocol/api/wire.ts";
 import { CommitteeId, Epoch, Height, NamespaceId, View, type Client, type Hash } from "../../src/sdk/index.ts";
-import { decodeRequest, decodeResponse, encodeRequest, encodeResponse } from "../../src/signer/remoteMessages.ts";
 import { startCluster, tampering, type Cluster } from "../sdk/cluster.ts";
 import { ADDED, extended, extendedText } from "./extended.ts";
 

@@ -1,10 +1,10 @@
-import { toHex } from "../../src/codec/hex.ts";
-import * as Statement from "../../src/rollup/Statement.ts";
-import { after, type L1Entry } from "../../src/rollup/input.ts";
-import * as WithoutSequencer from "../../src/rollup/withoutSequencer.ts";
-import * as WithSequencer from "../../src/rollup/withSequencer.ts";
-import { SCENARIOS } from "../rollup/scenarios.ts";
-import { BOND, bytes, cremaBlock, DOMAIN, GENESIS, plain, SEQUENCER, sign, toyBlock, ToyRollup } from "../rollup/toyRollup.ts";
+import { toHex } from "../../src/base/codec/hex.ts";
+import { after, type L1Entry } from "../../src/protocol/rollup/input.ts";
+import * as Statement from "../../src/protocol/rollup/Statement.ts";
+import * as WithoutSequencer from "../../src/protocol/rollup/withoutSequencer.ts";
+import * as WithSequencer from "../../src/protocol/rollup/withSequencer.ts";
+import { SCENARIOS } from "../protocol/rollup/scenarios.ts";
+import { BOND, bytes, cremaBlock, DOMAIN, GENESIS, plain, SEQUENCER, sign, toyBlock, ToyRollup } from "../protocol/rollup/toyRollup.ts";
 import type { Vector } from "./vectors.ts";
 
 export function statements(): Vector[] {

@@ -1,18 +1,18 @@
 import { numberToBytesBE } from "@noble/curves/utils.js";
 
-import { codec } from "../../src/codec/codec.ts";
-import { toHex } from "../../src/codec/hex.ts";
-import { Writer } from "../../src/codec/writer.ts";
-import { keyHash } from "../../src/crypto/bls.ts";
-import { nobleBls } from "../../src/crypto/blsNoble.ts";
-import { hashFromBytes, keccakHash, toHash, type Hash } from "../../src/crypto/hash.ts";
-import { IndexTree } from "../../src/lightclient/indexTree.ts";
-import { signNetworkField } from "../../src/network/networkField.ts";
+import { codec } from "../../src/base/codec/codec.ts";
+import { toHex } from "../../src/base/codec/hex.ts";
+import { Writer } from "../../src/base/codec/writer.ts";
+import { keyHash } from "../../src/base/crypto/bls.ts";
+import { nobleBls } from "../../src/base/crypto/blsNoble.ts";
+import { hashFromBytes, keccakHash, toHash, type Hash } from "../../src/base/crypto/hash.ts";
+import { signNetworkField } from "../../src/node/network/networkField.ts";
 import * as Certificate from "../../src/protocol/Certificate.ts";
 import * as Domain from "../../src/protocol/Domain.ts";
 import * as HandoverIndex from "../../src/protocol/HandoverIndex.ts";
 import * as Header from "../../src/protocol/Header.ts";
 import * as History from "../../src/protocol/History.ts";
+import { IndexTree } from "../../src/protocol/lightclient/indexTree.ts";
 import * as NamespaceTable from "../../src/protocol/NamespaceTable.ts";
 import * as Payload from "../../src/protocol/Payload.ts";
 import * as Registration from "../../src/protocol/Registration.ts";
@@ -20,9 +20,9 @@ import * as Resume from "../../src/protocol/Resume.ts";
 import { CommitteeId, Epoch, Height, NamespaceId, View } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
 import * as Vote from "../../src/protocol/Vote.ts";
+import { certificateOf } from "../support/certificateOf.ts";
 import { seededRandom } from "../support/seededRandom.ts";
 import * as rollup from "./rollup.ts";
-import { certificateOf } from "../support/certificateOf.ts";
 
 /** One row: the value, and everything that is derived from it. */
 export type Vector = Readonly<Record<string, unknown>>;

@@ -1,4 +1,4 @@
-// Writes the traces that test/consensus/model.test.ts replays on the implementation: `npm run model:trace` at the root.
+// Writes the traces that test/protocol/consensus/model.test.ts replays on the implementation: `npm run model:trace` at the root.
 // A vote is written `seat kind view block`, a certificate `kind view block`, block -1 for nullify.
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -15,7 +15,7 @@ const TRACES = 2;
 const STEPS = 20;
 
 const folder = fileURLToPath(new URL(".", import.meta.url));
-const traces = fileURLToPath(new URL("../../../test/consensus/modelTraces/", import.meta.url));
+const traces = fileURLToPath(new URL("../../../test/protocol/consensus/modelTraces/", import.meta.url));
 const quint = createRequire(import.meta.url).resolve("@informalsystems/quint/dist/src/cli.js");
 const scratch = mkdtempSync(join(tmpdir(), "model-"));
 

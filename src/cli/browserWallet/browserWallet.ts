@@ -15,9 +15,9 @@ import {
   type TypedDataField,
 } from "ethers";
 
-import { readPage } from "../../api/pageFile.ts";
-import type { Purpose } from "../../api/walletMessages.ts";
-import { sleep, systemClock, type CancelTimer, type Clock } from "../../runtime/clock.ts";
+import { sleep, systemClock, type CancelTimer, type Clock } from "../../base/runtime/clock.ts";
+import { readPage } from "../../protocol/api/pageFile.ts";
+import type { Purpose } from "../../protocol/api/walletMessages.ts";
 import { BrowserWalletError } from "./error.ts";
 import { isRemote, openInBrowser } from "./openInBrowser.ts";
 import { startSearch, type Search } from "./search.ts";

@@ -2,10 +2,10 @@ import { randomBytes } from "node:crypto";
 
 import type { FastifyInstance } from "fastify";
 
-import { pageMessage } from "../../api/walletMessages.ts";
-import { listen } from "../../http/listen.ts";
-import { pageOf, type Page } from "../../http/page.ts";
-import { createServer } from "../../http/server.ts";
+import { listen } from "../../base/http/listen.ts";
+import { pageOf, type Page } from "../../base/http/page.ts";
+import { createServer } from "../../base/http/server.ts";
+import { pageMessage } from "../../protocol/api/walletMessages.ts";
 import type { WalletSession } from "./session.ts";
 
 const HOST = "127.0.0.1";

@@ -1,7 +1,7 @@
-import type { Method, PageMessage, Purpose, View } from "../../api/walletMessages.ts";
-import { assert } from "../../runtime/assert.ts";
-import type { CancelTimer, Clock } from "../../runtime/clock.ts";
-import { Serial } from "../../runtime/serial.ts";
+import { assert } from "../../base/runtime/assert.ts";
+import type { CancelTimer, Clock } from "../../base/runtime/clock.ts";
+import { Serial } from "../../base/runtime/serial.ts";
+import type { Method, PageMessage, Purpose, View } from "../../protocol/api/walletMessages.ts";
 import { BrowserWalletError, type BrowserWalletFault } from "./error.ts";
 
 const MS_PER_MINUTE = 60_000;

@@ -1,8 +1,8 @@
 import type { Command } from "commander";
 
+import { lazy } from "../../base/program/lazy.ts";
+import { addSettings } from "../../base/program/options.ts";
 import { NODE_FIELDS } from "../../node/setup/nodeConfig.ts";
-import { lazy } from "../../program/lazy.ts";
-import { addSettings } from "../../program/options.ts";
 import { EXIT_NEEDS_OPERATOR, EXIT_NOT_READY } from "../node/healthCodes.ts";
 import { addJsonOption } from "./sharedOptions.ts";
 

@@ -1,7 +1,7 @@
 import { Argument, type Command } from "commander";
 
-import { lazy } from "../../program/lazy.ts";
-import { wholeNumber } from "../../program/options.ts";
+import { lazy } from "../../base/program/lazy.ts";
+import { wholeNumber } from "../../base/program/options.ts";
 import { addJsonOption } from "./sharedOptions.ts";
 
 /** `crema keygen`. */

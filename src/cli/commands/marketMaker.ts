@@ -1,8 +1,8 @@
 import type { Command } from "commander";
 
+import { lazy } from "../../base/program/lazy.ts";
+import { addSettings } from "../../base/program/options.ts";
 import { MARKET_MAKER_FIELDS } from "../../marketMaker/config.ts";
-import { lazy } from "../../program/lazy.ts";
-import { addSettings } from "../../program/options.ts";
 
 /** `crema market-maker`: offers token swaps between two chains. */
 export function addMarketMaker(program: Command): void {

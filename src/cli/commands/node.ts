@@ -2,11 +2,11 @@ import { isBuiltin } from "node:module";
 
 import type { Command } from "commander";
 
+import { lazy } from "../../base/program/lazy.ts";
+import { addSettings, type Flags } from "../../base/program/options.ts";
+import { ConfigError } from "../../base/runtime/configError.ts";
 import { NODE_FIELDS } from "../../node/setup/nodeConfig.ts";
 import { SIGNER_PROCESS_FIELDS } from "../../node/setup/signerConfig.ts";
-import { lazy } from "../../program/lazy.ts";
-import { addSettings, type Flags } from "../../program/options.ts";
-import { ConfigError } from "../../runtime/configError.ts";
 import { addJsonOption, addL1Options } from "./sharedOptions.ts";
 
 /** `crema run` and `crema observer run`. */

@@ -1,9 +1,9 @@
 import type { Command } from "commander";
 
+import { lazy } from "../../base/program/lazy.ts";
+import { addSettings } from "../../base/program/options.ts";
 import { ORDERING_FIELDS } from "../../opstack/ordering/config.ts";
 import { TAGS_FIELDS } from "../../opstack/tags/config.ts";
-import { lazy } from "../../program/lazy.ts";
-import { addSettings } from "../../program/options.ts";
 
 /** `crema op-order`: lets the committee order the transactions of an OP Stack chain. */
 export function addOpOrder(program: Command): void {

@@ -1,9 +1,9 @@
 import { Option, type Command } from "commander";
 
+import { lazy } from "../../base/program/lazy.ts";
+import { addSettings, httpUrl, whole, wholeNumber } from "../../base/program/options.ts";
 import { CHECKERS_MAX } from "../../opstack/chain/settings.ts";
 import { SIDECAR_FIELDS } from "../../opstack/sidecar/config.ts";
-import { lazy } from "../../program/lazy.ts";
-import { addSettings, httpUrl, whole, wholeNumber } from "../../program/options.ts";
 import { ORDERERS } from "../opStack/orderers.ts";
 import { addJsonOption } from "./sharedOptions.ts";
 

@@ -1,8 +1,8 @@
 import type { Command } from "commander";
 
+import { lazy } from "../../base/program/lazy.ts";
+import { addSettings, wholeNumber } from "../../base/program/options.ts";
 import { SIGNER_FIELDS } from "../../opstack/bond/config.ts";
-import { lazy } from "../../program/lazy.ts";
-import { addSettings, wholeNumber } from "../../program/options.ts";
 import { addJsonOption } from "./sharedOptions.ts";
 
 /** `crema op-signer`: signs confirmed blocks of an OP Stack chain for its sequencer's bond. */

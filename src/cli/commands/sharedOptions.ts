@@ -1,8 +1,8 @@
 import { Option, type Command } from "commander";
 
-import { httpUrl, l1Address, whole } from "../../program/options.ts";
-import type { Planner } from "../staking/plan.ts";
+import { httpUrl, l1Address, whole } from "../../base/program/options.ts";
 import type { AccountOptions } from "../staking/connection.ts";
+import type { Planner } from "../staking/plan.ts";
 
 /** The highest number of a validator or a ticket. */
 export const ID_MAX = 999_999_999;

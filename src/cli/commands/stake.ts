@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 
-import { lazy } from "../../program/lazy.ts";
-import { l1Address, recipientAddress, tokenAmount, whole } from "../../program/options.ts";
+import { lazy } from "../../base/program/lazy.ts";
+import { l1Address, recipientAddress, tokenAmount, whole } from "../../base/program/options.ts";
 import { addL1Options, addTransactionAction, addValidatorOption, ID_MAX } from "./sharedOptions.ts";
 
 /** `crema stake`: the commands for delegators. */

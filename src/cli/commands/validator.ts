@@ -1,7 +1,7 @@
 import { Option, type Command } from "commander";
 
-import { lazy } from "../../program/lazy.ts";
-import { percentage, recipientAddress } from "../../program/options.ts";
+import { lazy } from "../../base/program/lazy.ts";
+import { percentage, recipientAddress } from "../../base/program/options.ts";
 import { ORDERS } from "../staking/validatorOrder.ts";
 import { addJsonOption, addL1Options, addTransactionAction, addValidatorOption } from "./sharedOptions.ts";
 

@@ -1,11 +1,11 @@
-import { redacted } from "../../config/configTable.ts";
+import { redacted } from "../../base/config/configTable.ts";
+import { sourcesOf, type Flags } from "../../base/program/options.ts";
+import { print } from "../../base/program/terminal.ts";
 import { readAddressBook } from "../../l1/deployment/addressBook.ts";
 import { checkDeployment, readClusterFile } from "../../l1/deployment/clusterFile.ts";
 import { openTransportKey, readKeys, readSignerAddress } from "../../node/setup/identity.ts";
 import { NODE_FIELDS, readNodeConfig } from "../../node/setup/nodeConfig.ts";
 import { openBls } from "../../node/setup/openBls.ts";
-import { sourcesOf, type Flags } from "../../program/options.ts";
-import { print } from "../../program/terminal.ts";
 import * as Genesis from "../../protocol/Genesis.ts";
 import { report, type ReportOptions } from "../output/report.ts";
 

@@ -1,6 +1,6 @@
+import { setExitCode } from "../../base/program/exit.ts";
 import { requestHealth, requestWarnings, askForMembers } from "../../node/admin/adminClient.ts";
 import type { HealthAtHeight } from "../../node/admin/adminMessages.ts";
-import { setExitCode } from "../../program/exit.ts";
 import { report, table, type ReportOptions } from "../output/report.ts";
 import { EXIT_NEEDS_OPERATOR, EXIT_NOT_READY } from "./healthCodes.ts";
 

@@ -1,13 +1,13 @@
-import { toHex } from "../../codec/hex.ts";
-import { keyHash } from "../../crypto/bls.ts";
+import { toHex } from "../../base/codec/hex.ts";
+import { keyHash } from "../../base/crypto/bls.ts";
+import { readPasswordFile } from "../../base/program/keystore.ts";
+import { busy } from "../../base/program/terminal.ts";
+import { systemRandom } from "../../base/runtime/random.ts";
+import { nodeFileSystem } from "../../base/storage/nodeFileSystem.ts";
 import { readClusterFile } from "../../l1/deployment/clusterFile.ts";
 import { openBls } from "../../node/setup/openBls.ts";
-import { readPasswordFile } from "../../program/keystore.ts";
-import { busy } from "../../program/terminal.ts";
+import { createValidatorKeys } from "../../node/signer/validatorKeys.ts";
 import * as Genesis from "../../protocol/Genesis.ts";
-import { systemRandom } from "../../runtime/random.ts";
-import { createValidatorKeys } from "../../signer/validatorKeys.ts";
-import { nodeFileSystem } from "../../storage/nodeFileSystem.ts";
 import { report, table, type ReportOptions } from "../output/report.ts";
 
 interface Options extends ReportOptions {

@@ -1,26 +1,26 @@
 import { readFileSync, rmSync, statSync } from "node:fs";
 
-import { toHex } from "../../codec/hex.ts";
-import { ConfigError } from "../../config/configTable.ts";
-import { keyHash } from "../../crypto/bls.ts";
+import { toHex } from "../../base/codec/hex.ts";
+import { ConfigError } from "../../base/config/configTable.ts";
+import { keyHash } from "../../base/crypto/bls.ts";
+import { busy } from "../../base/program/terminal.ts";
+import { messageOf } from "../../base/runtime/errors.ts";
+import { systemRandom } from "../../base/runtime/random.ts";
+import { writeFileDurably } from "../../base/storage/durableFile.ts";
+import { nodeFileSystem } from "../../base/storage/nodeFileSystem.ts";
 import { readClusterFile } from "../../l1/deployment/clusterFile.ts";
 import { configured, openDirectory } from "../../node/setup/identity.ts";
 import { openBls } from "../../node/setup/openBls.ts";
-import { busy } from "../../program/terminal.ts";
-import * as Genesis from "../../protocol/Genesis.ts";
-import { Epoch } from "../../protocol/scalars.ts";
-import { messageOf } from "../../runtime/errors.ts";
-import { systemRandom } from "../../runtime/random.ts";
 import {
   exportKeys,
   importKeys,
   replaceLostRecords,
   TRANSFER_BYTES_MAX,
   type TransferOptions,
-} from "../../signer/keyTransfer.ts";
-import { addTransportKey, addVotingKey } from "../../signer/validatorKeys.ts";
-import { writeFileDurably } from "../../storage/durableFile.ts";
-import { nodeFileSystem } from "../../storage/nodeFileSystem.ts";
+} from "../../node/signer/keyTransfer.ts";
+import { addTransportKey, addVotingKey } from "../../node/signer/validatorKeys.ts";
+import * as Genesis from "../../protocol/Genesis.ts";
+import { Epoch } from "../../protocol/scalars.ts";
 import { report, type ReportOptions } from "../output/report.ts";
 
 interface Options extends ReportOptions {

@@ -1,13 +1,13 @@
+import { OptionError } from "../../base/program/options.ts";
+import { busy, printNotice } from "../../base/program/terminal.ts";
+import { messageOf } from "../../base/runtime/errors.ts";
+import { writeFileDurably } from "../../base/storage/durableFile.ts";
 import { connectTo } from "../../l1/account.ts";
 import { readAddressBook } from "../../l1/deployment/addressBook.ts";
 import { encodeEventFile, readEventFile, type EventFile } from "../../l1/follower/eventFile.ts";
 import { emptyReading, readingOf, readUpTo, type Reading, type ReadingOptions } from "../../l1/follower/reading.ts";
 import { HISTORY_REMEDY, isHistoryGone, L1HistoryError } from "../../l1/rpc/history.ts";
 import { L1DataError } from "../../l1/rpc/l1Errors.ts";
-import { OptionError } from "../../program/options.ts";
-import { busy, printNotice } from "../../program/terminal.ts";
-import { messageOf } from "../../runtime/errors.ts";
-import { writeFileDurably } from "../../storage/durableFile.ts";
 import { report, type Report } from "../output/report.ts";
 import type { L1Options } from "../staking/connection.ts";
 

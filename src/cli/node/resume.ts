@@ -1,7 +1,7 @@
-import type { ResumeRefusal } from "../../api/resume.ts";
+import { lineWidth, printNotice } from "../../base/program/terminal.ts";
 import { requestResumeSignature } from "../../node/admin/adminClient.ts";
 import { AdminError } from "../../node/admin/adminMessages.ts";
-import { lineWidth, printNotice } from "../../program/terminal.ts";
+import type { ResumeRefusal } from "../../protocol/api/resume.ts";
 import { confirm } from "../output/confirm.ts";
 import { paragraphs, report, type ReportOptions } from "../output/report.ts";
 

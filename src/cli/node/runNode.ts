@@ -1,12 +1,12 @@
+import { exitNow, setExitCode } from "../../base/program/exit.ts";
+import { sourcesOf, type Flags } from "../../base/program/options.ts";
+import { runUntilStopped } from "../../base/program/service.ts";
+import { systemClock } from "../../base/runtime/clock.ts";
+import { exitCodeOf } from "../../base/runtime/exitCode.ts";
+import { systemRandom } from "../../base/runtime/random.ts";
+import { aborted } from "../../base/runtime/timeLimit.ts";
 import { createNode } from "../../node/createNode.ts";
 import { readNodeConfig } from "../../node/setup/nodeConfig.ts";
-import { exitNow, setExitCode } from "../../program/exit.ts";
-import { sourcesOf, type Flags } from "../../program/options.ts";
-import { runUntilStopped } from "../../program/service.ts";
-import { systemClock } from "../../runtime/clock.ts";
-import { exitCodeOf } from "../../runtime/exitCode.ts";
-import { systemRandom } from "../../runtime/random.ts";
-import { aborted } from "../../runtime/timeLimit.ts";
 
 /** Runs a node until it is stopped. If the node fails, the exit code says whether a restart can help. */
 export async function runNode(options: Flags, role: "validator" | "observer"): Promise<void> {

@@ -1,7 +1,7 @@
+import { sourcesOf, type Flags } from "../../base/program/options.ts";
+import { runUntilStopped } from "../../base/program/service.ts";
 import { readSignerConfig } from "../../node/setup/signerConfig.ts";
 import { allowResume, runSigner } from "../../node/setup/signerProcess.ts";
-import { sourcesOf, type Flags } from "../../program/options.ts";
-import { runUntilStopped } from "../../program/service.ts";
 import { report, type ReportOptions } from "../output/report.ts";
 
 interface Resume extends ReportOptions {

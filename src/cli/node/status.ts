@@ -1,7 +1,7 @@
-import { displayUrl, urlBelow, withoutSecrets } from "../../http/httpAddress.ts";
-import { NoResponseError, sendRequest, type HttpResponse } from "../../http/request.ts";
-import { print } from "../../program/terminal.ts";
-import { messageOf } from "../../runtime/errors.ts";
+import { displayUrl, urlBelow, withoutSecrets } from "../../base/http/httpAddress.ts";
+import { NoResponseError, sendRequest, type HttpResponse } from "../../base/http/request.ts";
+import { print } from "../../base/program/terminal.ts";
+import { messageOf } from "../../base/runtime/errors.ts";
 
 const TIMEOUT_MS = 5_000;
 const BODY_BYTES_MAX = 64 * 1024;

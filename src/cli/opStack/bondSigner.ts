@@ -1,18 +1,18 @@
 import { Wallet } from "ethers";
 
-import { toHex } from "../../codec/hex.ts";
-import { ConfigError } from "../../config/configTable.ts";
+import { toHex } from "../../base/codec/hex.ts";
+import { ConfigError } from "../../base/config/configTable.ts";
+import { sourcesOf, type Flags } from "../../base/program/options.ts";
+import { runUntilStopped } from "../../base/program/service.ts";
+import { isPathError, messageOf } from "../../base/runtime/errors.ts";
+import { systemRandom } from "../../base/runtime/random.ts";
+import { writeFileDurably } from "../../base/storage/durableFile.ts";
+import { nodeFileSystem } from "../../base/storage/nodeFileSystem.ts";
 import { openWallet } from "../../l1/account.ts";
 import { readSignerConfig } from "../../opstack/bond/config.ts";
 import { bondKey, runBondSigner } from "../../opstack/bond/program.ts";
 import { createSigningRecord } from "../../opstack/bond/signingRecord.ts";
-import { sourcesOf, type Flags } from "../../program/options.ts";
-import { runUntilStopped } from "../../program/service.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
-import { isPathError, messageOf } from "../../runtime/errors.ts";
-import { systemRandom } from "../../runtime/random.ts";
-import { writeFileDurably } from "../../storage/durableFile.ts";
-import { nodeFileSystem } from "../../storage/nodeFileSystem.ts";
 import { report, type ReportOptions } from "../output/report.ts";
 
 interface RecordOptions extends ReportOptions {

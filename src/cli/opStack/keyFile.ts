@@ -1,10 +1,10 @@
-import { fromHex, isHex, toHex } from "../../codec/hex.ts";
-import { ConfigError } from "../../config/configTable.ts";
-import { ED25519_SEED_BYTES, ed25519KeyOf } from "../../crypto/ed25519.ts";
-import { readPasswordFile } from "../../program/keystore.ts";
-import { codeOf, isPathError, messageOf } from "../../runtime/errors.ts";
-import { systemRandom } from "../../runtime/random.ts";
-import { writeFileDurably } from "../../storage/durableFile.ts";
+import { fromHex, isHex, toHex } from "../../base/codec/hex.ts";
+import { ConfigError } from "../../base/config/configTable.ts";
+import { ED25519_SEED_BYTES, ed25519KeyOf } from "../../base/crypto/ed25519.ts";
+import { readPasswordFile } from "../../base/program/keystore.ts";
+import { codeOf, isPathError, messageOf } from "../../base/runtime/errors.ts";
+import { systemRandom } from "../../base/runtime/random.ts";
+import { writeFileDurably } from "../../base/storage/durableFile.ts";
 
 export interface Key {
   readonly seed: Uint8Array;

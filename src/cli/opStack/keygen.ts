@@ -1,4 +1,4 @@
-import { toHex } from "../../codec/hex.ts";
+import { toHex } from "../../base/codec/hex.ts";
 import { report, type ReportOptions } from "../output/report.ts";
 import { makeKeyFile } from "./keyFile.ts";
 

@@ -1,7 +1,7 @@
 import * as z from "zod";
 
-import { isHash, toHash, type Hash } from "../../crypto/hash.ts";
-import { createRpc, RpcRefusedError } from "../../http/rpcClient.ts";
+import { isHash, toHash, type Hash } from "../../base/crypto/hash.ts";
+import { createRpc, RpcRefusedError } from "../../base/http/rpcClient.ts";
 import { parseRollupConfig } from "../../opstack/checks/rollupConfig.ts";
 import { createOpNode, type SyncStatus } from "../../opstack/sidecar/opNode.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";

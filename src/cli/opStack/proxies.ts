@@ -1,9 +1,9 @@
+import { sourcesOf, type Flags } from "../../base/program/options.ts";
+import { runUntilStopped } from "../../base/program/service.ts";
 import { readOrderingConfig } from "../../opstack/ordering/config.ts";
 import { runOrdering } from "../../opstack/ordering/run.ts";
 import { readTagsConfig } from "../../opstack/tags/config.ts";
 import { runTags } from "../../opstack/tags/run.ts";
-import { sourcesOf, type Flags } from "../../program/options.ts";
-import { runUntilStopped } from "../../program/service.ts";
 
 /** `crema op-order run`. */
 export async function serveOrdering(options: Flags): Promise<void> {

@@ -1,18 +1,18 @@
 import { readFileSync } from "node:fs";
 
-import { fromHex } from "../../codec/hex.ts";
-import { hexPattern } from "../../codec/schemas.ts";
-import { ConfigError } from "../../config/configTable.ts";
+import { fromHex } from "../../base/codec/hex.ts";
+import { hexPattern } from "../../base/codec/schemas.ts";
+import { ConfigError } from "../../base/config/configTable.ts";
+import { ask, canAsk, printNotice } from "../../base/program/terminal.ts";
+import { systemClock } from "../../base/runtime/clock.ts";
+import { messageOf } from "../../base/runtime/errors.ts";
+import { writeFileDurably } from "../../base/storage/durableFile.ts";
 import { openBls } from "../../node/setup/openBls.ts";
 import * as Draft from "../../opstack/chain/draft.ts";
 import * as Settings from "../../opstack/chain/settings.ts";
 import { survey, type Survey } from "../../opstack/chain/survey.ts";
-import { ask, canAsk, printNotice } from "../../program/terminal.ts";
-import { systemClock } from "../../runtime/clock.ts";
-import { messageOf } from "../../runtime/errors.ts";
 import type { Client } from "../../sdk/client.ts";
 import { clientFromNetworkFile, readNetworkFile } from "../../sdk/networkFile.ts";
-import { writeFileDurably } from "../../storage/durableFile.ts";
 import { report, type ReportOptions } from "../output/report.ts";
 import { readKeyFile } from "./keyFile.ts";
 

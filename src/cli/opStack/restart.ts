@@ -1,6 +1,6 @@
-import { ConfigError } from "../../config/configTable.ts";
+import { ConfigError } from "../../base/config/configTable.ts";
+import { printNotice } from "../../base/program/terminal.ts";
 import { continueChain, type Continuation } from "../../opstack/chain/continuation.ts";
-import { printNotice } from "../../program/terminal.ts";
 import { queryOpNode } from "./opNode.ts";
 import { openNetwork, ownerOf, publish, surveyNow, type PublishOptions } from "./publish.ts";
 

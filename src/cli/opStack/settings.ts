@@ -3,10 +3,10 @@ import { readFileSync } from "node:fs";
 import { parse as parseYaml } from "yaml";
 import * as z from "zod";
 
-import { ConfigError } from "../../config/configTable.ts";
+import { ConfigError } from "../../base/config/configTable.ts";
+import { messageOf } from "../../base/runtime/errors.ts";
 import * as Settings from "../../opstack/chain/settings.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
-import { messageOf } from "../../runtime/errors.ts";
 import { queryOpNode, type ChainView } from "./opNode.ts";
 import { ORDERERS } from "./orderers.ts";
 import { openNetwork, ownerOf, publish, readDraft, surveyNow, type PublishOptions } from "./publish.ts";

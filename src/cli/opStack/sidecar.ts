@@ -1,7 +1,7 @@
+import { sourcesOf, type Flags } from "../../base/program/options.ts";
+import { runUntilStopped } from "../../base/program/service.ts";
 import { readSidecarConfig } from "../../opstack/sidecar/config.ts";
 import { runSidecar } from "../../opstack/sidecar/run.ts";
-import { sourcesOf, type Flags } from "../../program/options.ts";
-import { runUntilStopped } from "../../program/service.ts";
 
 /** `crema op-sidecar run`. */
 export async function serveSidecar(options: Flags): Promise<void> {

@@ -1,9 +1,9 @@
 import * as z from "zod";
 
+import { setExitCode } from "../../base/program/exit.ts";
+import { print } from "../../base/program/terminal.ts";
+import { EXIT_FAILURE } from "../../base/runtime/exitCode.ts";
 import { readSidecarStatus } from "../../opstack/statusDocument.ts";
-import { setExitCode } from "../../program/exit.ts";
-import { print } from "../../program/terminal.ts";
-import { EXIT_FAILURE } from "../../runtime/exitCode.ts";
 
 const answer = z.looseObject({ status: z.string(), isReady: z.boolean() });
 const TIMEOUT_MS = 5_000;

@@ -1,4 +1,4 @@
-import { ask, canAsk } from "../../program/terminal.ts";
+import { ask, canAsk } from "../../base/program/terminal.ts";
 
 /** The user did not agree. */
 export class NotConfirmedError extends Error {

@@ -1,7 +1,7 @@
 import { formatUnits, parseUnits } from "ethers";
 
+import { OptionError } from "../../base/program/options.ts";
 import { BASIS_POINTS, WAD } from "../../l1/staking/stakeRules.ts";
-import { OptionError } from "../../program/options.ts";
 
 /**
  * All networks use tokens with 18 decimals. If this were read from L1, a dishonest endpoint could return 24 and turn

@@ -1,5 +1,5 @@
-import { toJson } from "../../codec/json.ts";
-import { print } from "../../program/terminal.ts";
+import { toJson } from "../../base/codec/json.ts";
+import { print } from "../../base/program/terminal.ts";
 
 /** Narrower columns are harder to read than long lines. */
 const SENTENCE_MIN = 40;

@@ -1,7 +1,7 @@
+import { busy } from "../../base/program/terminal.ts";
+import { when } from "../../base/runtime/when.ts";
 import { atOneBlock } from "../../l1/rpc/atOneBlock.ts";
-import { busy } from "../../program/terminal.ts";
 import { MEMBER_BYTES } from "../../protocol/Committee.ts";
-import { when } from "../../runtime/when.ts";
 import { iso, penalty } from "../output/format.ts";
 import { columns, report, table } from "../output/report.ts";
 import { withL1, type Account, type AccountOptions, type L1Options, type Readable } from "./connection.ts";

@@ -1,6 +1,8 @@
 import { isError, type BaseWallet, type Signer } from "ethers";
 
-import type { Hex } from "../../codec/hex.ts";
+import type { Hex } from "../../base/codec/hex.ts";
+import { OptionError } from "../../base/program/options.ts";
+import { busy, printNotice } from "../../base/program/terminal.ts";
 import { connectTo, openWallet } from "../../l1/account.ts";
 import { developmentTokenAt, stakeTableAt, type DevelopmentToken, type StakeTable } from "../../l1/contracts.ts";
 import { readAddressBook, type AddressBook } from "../../l1/deployment/addressBook.ts";
@@ -8,8 +10,6 @@ import { genuineCode } from "../../l1/deployment/contractCode.ts";
 import { CREATION_UNKNOWN, requireGenuineContracts } from "../../l1/deployment/genuineContracts.ts";
 import type { L1Client } from "../../l1/rpc/l1Client.ts";
 import { staking } from "../../l1/staking/staking.ts";
-import { OptionError } from "../../program/options.ts";
-import { busy, printNotice } from "../../program/terminal.ts";
 import type { BrowserWallet } from "../browserWallet/browserWallet.ts";
 import { createToken, type Token } from "../output/format.ts";
 import type { ReportOptions } from "../output/report.ts";

@@ -1,7 +1,7 @@
 import { hexlify, randomBytes } from "ethers";
 import { z } from "zod";
 
-import { quantity } from "../../codec/schemas.ts";
+import { quantity } from "../../base/codec/schemas.ts";
 import { explained } from "../../l1/account.ts";
 import { isL1Unavailable } from "../../l1/rpc/l1Errors.ts";
 import { allowanceOf, approvalOf, type Spending } from "../../l1/staking/allowance.ts";

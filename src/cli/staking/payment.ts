@@ -1,12 +1,12 @@
 import { id, isCallException, Signature, toBeHex, zeroPadValue, type TransactionReceipt } from "ethers";
 
+import { describeError } from "../../base/program/failure.ts";
+import { printNotice } from "../../base/program/terminal.ts";
+import { span } from "../../base/runtime/span.ts";
 import { explained, TransactionError } from "../../l1/account.ts";
 import { parseRevert } from "../../l1/revert.ts";
 import { blockIfKept, readPastEvents } from "../../l1/rpc/pastEvents.ts";
 import { allowanceOf, approvalOf, permitFor, type Spending } from "../../l1/staking/allowance.ts";
-import { describeError } from "../../program/failure.ts";
-import { printNotice } from "../../program/terminal.ts";
-import { span } from "../../runtime/span.ts";
 import { BrowserWalletError } from "../browserWallet/error.ts";
 import type { Account } from "./connection.ts";
 import type { Call, Payment } from "./plan.ts";

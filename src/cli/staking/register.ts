@@ -1,15 +1,15 @@
 import { readFileSync } from "node:fs";
 
-import { fromHex, toHex, type Hex } from "../../codec/hex.ts";
-import { ConfigError } from "../../config/configTable.ts";
+import { fromHex, toHex, type Hex } from "../../base/codec/hex.ts";
+import { ConfigError } from "../../base/config/configTable.ts";
+import { busy } from "../../base/program/terminal.ts";
+import { messageOf } from "../../base/runtime/errors.ts";
+import { writeFileDurably } from "../../base/storage/durableFile.ts";
 import { readAddressBook } from "../../l1/deployment/addressBook.ts";
-import { decodeNetworkField } from "../../network/networkField.ts";
+import { decodeNetworkField } from "../../node/network/networkField.ts";
 import { readKeys } from "../../node/setup/identity.ts";
 import { openBls } from "../../node/setup/openBls.ts";
 import { parseRegistrationFile, signRegistration, type RegistrationFile } from "../../node/setup/registration.ts";
-import { busy } from "../../program/terminal.ts";
-import { messageOf } from "../../runtime/errors.ts";
-import { writeFileDurably } from "../../storage/durableFile.ts";
 import { percent } from "../output/format.ts";
 import { report, type ReportOptions } from "../output/report.ts";
 import type { Account, AccountOptions } from "./connection.ts";

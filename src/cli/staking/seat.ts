@@ -1,5 +1,5 @@
-import { systemClock } from "../../runtime/clock.ts";
-import { when } from "../../runtime/when.ts";
+import { systemClock } from "../../base/runtime/clock.ts";
+import { when } from "../../base/runtime/when.ts";
 import type { Account, AccountOptions } from "./connection.ts";
 import type { Plan } from "./plan.ts";
 

@@ -1,10 +1,10 @@
 import { getAddress } from "ethers";
 
+import { OptionError } from "../../base/program/options.ts";
+import { when } from "../../base/runtime/when.ts";
 import { TransactionError } from "../../l1/account.ts";
 import type { Ticket } from "../../l1/staking/stakeData.ts";
 import { dueOf, isOpen, sharesFor, SLIPPAGE, type Due } from "../../l1/staking/stakeRules.ts";
-import { OptionError } from "../../program/options.ts";
-import { when } from "../../runtime/when.ts";
 import { iso, type Token } from "../output/format.ts";
 import type { Account, AccountOptions, Readable } from "./connection.ts";
 import type { Plan } from "./plan.ts";

@@ -1,9 +1,9 @@
 import { formatEther, getAddress } from "ethers";
 
+import { setExitCode } from "../../base/program/exit.ts";
+import { busy } from "../../base/program/terminal.ts";
+import { when } from "../../base/runtime/when.ts";
 import { dueOf } from "../../l1/staking/stakeRules.ts";
-import { setExitCode } from "../../program/exit.ts";
-import { busy } from "../../program/terminal.ts";
-import { when } from "../../runtime/when.ts";
 import { ether, iso, type Token } from "../output/format.ts";
 import { table } from "../output/report.ts";
 import { withL1, type L1Options, type Readable } from "./connection.ts";

@@ -7,13 +7,13 @@ import {
   type TransactionResponse,
 } from "ethers";
 
+import { describeError } from "../../base/program/failure.ts";
+import { busy, printNotice } from "../../base/program/terminal.ts";
+import { systemClock } from "../../base/runtime/clock.ts";
+import { aborted } from "../../base/runtime/timeLimit.ts";
 import { explained, requireSuccess, TransactionError } from "../../l1/account.ts";
 import { isL1Unavailable } from "../../l1/rpc/l1Errors.ts";
 import { awaitReceipt } from "../../l1/rpc/receipt.ts";
-import { describeError } from "../../program/failure.ts";
-import { busy, printNotice } from "../../program/terminal.ts";
-import { systemClock } from "../../runtime/clock.ts";
-import { aborted } from "../../runtime/timeLimit.ts";
 import { NotConfirmedError } from "../output/confirm.ts";
 import type { ReportOptions } from "../output/report.ts";
 import type { Account } from "./connection.ts";

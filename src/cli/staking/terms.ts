@@ -1,9 +1,9 @@
+import { OptionError } from "../../base/program/options.ts";
+import { systemClock } from "../../base/runtime/clock.ts";
+import { span } from "../../base/runtime/span.ts";
+import { when } from "../../base/runtime/when.ts";
 import type { Terms, Validator } from "../../l1/staking/stakeData.ts";
 import { cut, fullPenaltyFrom, highestPenalty, WAD, type Due } from "../../l1/staking/stakeRules.ts";
-import { OptionError } from "../../program/options.ts";
-import { systemClock } from "../../runtime/clock.ts";
-import { span } from "../../runtime/span.ts";
-import { when } from "../../runtime/when.ts";
 import { penalty, percent, type Token } from "../output/format.ts";
 import type { Readable } from "./connection.ts";
 

@@ -1,10 +1,10 @@
 import { BaseWallet, formatEther, type TransactionReceipt } from "ethers";
 
+import { onSignals, STOP_SIGNALS } from "../../base/program/signals.ts";
+import { busy, printNotice, lineWidth } from "../../base/program/terminal.ts";
+import { systemClock, type CancelTimer } from "../../base/runtime/clock.ts";
 import { explained, TransactionError } from "../../l1/account.ts";
 import { contractInterface } from "../../l1/contracts.ts";
-import { onSignals, STOP_SIGNALS } from "../../program/signals.ts";
-import { busy, printNotice, lineWidth } from "../../program/terminal.ts";
-import { systemClock, type CancelTimer } from "../../runtime/clock.ts";
 import { confirm } from "../output/confirm.ts";
 import { ether } from "../output/format.ts";
 import { paragraphs, report, type Report } from "../output/report.ts";

@@ -1,7 +1,7 @@
 import { getAddress } from "ethers";
 
-import type { Hex } from "../../codec/hex.ts";
-import { when } from "../../runtime/when.ts";
+import type { Hex } from "../../base/codec/hex.ts";
+import { when } from "../../base/runtime/when.ts";
 import { percent, iso } from "../output/format.ts";
 import type { Account, AccountOptions } from "./connection.ts";
 import type { Plan } from "./plan.ts";

@@ -1,13 +1,13 @@
+import { OptionError } from "../../base/program/options.ts";
+import { busy } from "../../base/program/terminal.ts";
+import { systemClock } from "../../base/runtime/clock.ts";
+import { aborted, timeLimit } from "../../base/runtime/timeLimit.ts";
+import { when } from "../../base/runtime/when.ts";
 import { atOneBlock } from "../../l1/rpc/atOneBlock.ts";
 import type { Terms, Validator } from "../../l1/staking/stakeData.ts";
 import { isOpen, type Yields } from "../../l1/staking/stakeRules.ts";
 import { VALIDATORS_MAX } from "../../l1/staking/validators.ts";
 import type { YieldEstimate } from "../../l1/staking/yields.ts";
-import { OptionError } from "../../program/options.ts";
-import { busy } from "../../program/terminal.ts";
-import { systemClock } from "../../runtime/clock.ts";
-import { aborted, timeLimit } from "../../runtime/timeLimit.ts";
-import { when } from "../../runtime/when.ts";
 import { iso, penalty, percent, type Token } from "../output/format.ts";
 import { columns, table } from "../output/report.ts";
 import { withL1, type L1Options, type Readable } from "./connection.ts";

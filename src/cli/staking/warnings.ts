@@ -1,4 +1,4 @@
-import { printNotice } from "../../program/terminal.ts";
+import { printNotice } from "../../base/program/terminal.ts";
 import { report, type Report, type ReportOptions } from "../output/report.ts";
 
 /** Prints a result, and then what it lacks. With `--json`, the result lists the warnings too, if there are any. */

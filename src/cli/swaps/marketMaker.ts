@@ -1,8 +1,8 @@
+import { sourcesOf, type Flags } from "../../base/program/options.ts";
+import { runUntilStopped } from "../../base/program/service.ts";
 import { openWallet } from "../../l1/account.ts";
 import { readMarketMakerConfig } from "../../marketMaker/config.ts";
 import { runMarketMaker } from "../../marketMaker/run.ts";
-import { sourcesOf, type Flags } from "../../program/options.ts";
-import { runUntilStopped } from "../../program/service.ts";
 
 /** `crema market-maker run`. */
 export async function serveMarketMaker(options: Flags): Promise<void> {

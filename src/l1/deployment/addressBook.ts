@@ -2,10 +2,10 @@ import { readFileSync } from "node:fs";
 
 import { z } from "zod";
 
-import { hexText } from "../../codec/schemas.ts";
-import { toHash } from "../../crypto/hash.ts";
-import { messageOf } from "../../runtime/errors.ts";
-import { SetupError } from "../../runtime/exitCode.ts";
+import { hexText } from "../../base/codec/schemas.ts";
+import { toHash } from "../../base/crypto/hash.ts";
+import { messageOf } from "../../base/runtime/errors.ts";
+import { SetupError } from "../../base/runtime/exitCode.ts";
 
 const address = hexText({ bytes: 20, message: "expected 20 bytes of hexadecimal" }).transform(
   (text): `0x${string}` => `0x${text.slice(2).toLowerCase()}`,

@@ -1,4 +1,4 @@
-import { ConfigError, parseConfigFile } from "../../config/configTable.ts";
+import { ConfigError, parseConfigFile } from "../../base/config/configTable.ts";
 import * as ClusterConfig from "../../protocol/ClusterConfig.ts";
 import * as Genesis from "../../protocol/Genesis.ts";
 import type { AddressBook } from "./addressBook.ts";

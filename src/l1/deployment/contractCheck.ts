@@ -1,9 +1,9 @@
 import { isError } from "ethers";
 
-import { ConfigError } from "../../config/configTable.ts";
+import { ConfigError } from "../../base/config/configTable.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
 import type * as ClusterConfig from "../../protocol/ClusterConfig.ts";
 import * as Domain from "../../protocol/Domain.ts";
-import type { Logger } from "../../runtime/logger.ts";
 import { lightClientAt } from "../contracts.ts";
 import type { L1Client } from "../rpc/l1Client.ts";
 import { isL1Unavailable, L1WrongChainError } from "../rpc/l1Errors.ts";

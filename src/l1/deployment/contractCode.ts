@@ -3,8 +3,8 @@ import { readFileSync } from "node:fs";
 import { dataLength, type InterfaceAbi } from "ethers";
 import { z } from "zod";
 
-import type { Hex } from "../../codec/hex.ts";
-import { hexPattern } from "../../codec/schemas.ts";
+import type { Hex } from "../../base/codec/hex.ts";
+import { hexPattern } from "../../base/codec/schemas.ts";
 import { compiledPath, type ContractName } from "../contracts.ts";
 import { creationCodeOf } from "./creations.ts";
 import type { DeployedCode } from "./deployedCode.ts";

@@ -1,6 +1,6 @@
 import { dataLength, dataSlice, getCreateAddress, keccak256, type Provider } from "ethers";
 
-import { fromHex, toHex, type Hex } from "../../codec/hex.ts";
+import { fromHex, toHex, type Hex } from "../../base/codec/hex.ts";
 import { HISTORY_REMEDY, L1HistoryError } from "../rpc/history.ts";
 import { L1DataError } from "../rpc/l1Errors.ts";
 import { blockIfKept } from "../rpc/pastEvents.ts";

@@ -1,6 +1,6 @@
 import { readFile, stat } from "node:fs/promises";
 
-import { keccakHash, toHash, type Hash } from "../../crypto/hash.ts";
+import { keccakHash, toHash, type Hash } from "../../base/crypto/hash.ts";
 import { Height } from "../../protocol/scalars.ts";
 import type { AddressBook } from "../deployment/addressBook.ts";
 import { parseLog, type EventLog } from "../rpc/l1Data.ts";

@@ -1,8 +1,8 @@
-import type { Hash } from "../../crypto/hash.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
+import { codeOf, messageOf } from "../../base/runtime/errors.ts";
+import { replaceOwnFile } from "../../base/storage/durableFile.ts";
 import type { Lease } from "../../protocol/Lease.ts";
 import type { Height } from "../../protocol/scalars.ts";
-import { codeOf, messageOf } from "../../runtime/errors.ts";
-import { replaceOwnFile } from "../../storage/durableFile.ts";
 import { lightClientAt } from "../contracts.ts";
 import { HISTORY_REMEDY, isHistoryGone, L1HistoryError } from "../rpc/history.ts";
 import type { L1Block } from "../rpc/l1Data.ts";

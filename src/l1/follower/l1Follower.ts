@@ -1,12 +1,12 @@
-import type { Hash } from "../../crypto/hash.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
+import { messageOf } from "../../base/runtime/errors.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
+import { Notifier } from "../../base/runtime/notifier.ts";
+import { Serial } from "../../base/runtime/serial.ts";
 import type * as Committee from "../../protocol/Committee.ts";
 import type { Lease } from "../../protocol/Lease.ts";
 import { FIRST_COMMITTEE, NO_COMMITTEE, type CommitteeId } from "../../protocol/scalars.ts";
-import type { Clock } from "../../runtime/clock.ts";
-import { messageOf } from "../../runtime/errors.ts";
-import type { Logger } from "../../runtime/logger.ts";
-import { Notifier } from "../../runtime/notifier.ts";
-import { Serial } from "../../runtime/serial.ts";
 import type { EndpointHealth } from "../rpc/endpoint.ts";
 import { unlessDropped } from "../rpc/history.ts";
 import { isL1Unavailable } from "../rpc/l1Errors.ts";

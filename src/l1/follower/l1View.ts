@@ -1,6 +1,6 @@
-import type { Hash } from "../../crypto/hash.ts";
-import type { Lease } from "../../protocol/Lease.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
 import type * as Committee from "../../protocol/Committee.ts";
+import type { Lease } from "../../protocol/Lease.ts";
 import type { Resume } from "../../protocol/Resume.ts";
 import type { CommitteeId, Height } from "../../protocol/scalars.ts";
 

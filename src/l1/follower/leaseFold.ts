@@ -1,6 +1,6 @@
 import type { Interface } from "ethers";
 
-import { fromHex } from "../../codec/hex.ts";
+import { fromHex } from "../../base/codec/hex.ts";
 import type { Lease } from "../../protocol/Lease.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
 import type { L1Log } from "../rpc/l1Data.ts";

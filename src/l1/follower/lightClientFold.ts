@@ -1,6 +1,6 @@
 import type { Interface } from "ethers";
 
-import { toHash } from "../../crypto/hash.ts";
+import { toHash } from "../../base/crypto/hash.ts";
 import { CommitteeId, Epoch, FIRST_COMMITTEE, Height, NO_COMMITTEE } from "../../protocol/scalars.ts";
 import type { EventLog } from "../rpc/l1Data.ts";
 import { L1DataError } from "../rpc/l1Errors.ts";

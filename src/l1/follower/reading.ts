@@ -1,6 +1,6 @@
+import { messageOf } from "../../base/runtime/errors.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
 import { Height } from "../../protocol/scalars.ts";
-import { messageOf } from "../../runtime/errors.ts";
-import type { Logger } from "../../runtime/logger.ts";
 import type { AddressBook } from "../deployment/addressBook.ts";
 import { L1HistoryError, unlessDropped } from "../rpc/history.ts";
 import type { EventLog, L1Block } from "../rpc/l1Data.ts";

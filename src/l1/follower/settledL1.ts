@@ -1,4 +1,4 @@
-import type { Clock } from "../../runtime/clock.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
 import type { Anchor, L1View } from "./l1View.ts";
 
 /** The maximum number of unsettled blocks to track. Beyond that, the oldest is treated as settled. */

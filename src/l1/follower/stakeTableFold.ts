@@ -1,8 +1,8 @@
 import type { Interface } from "ethers";
 import { numberToBytesBE } from "@noble/curves/utils.js";
 
-import { fromHex, toHex, type Hex } from "../../codec/hex.ts";
-import { hashFromBytes, toHash, type Hash } from "../../crypto/hash.ts";
+import { fromHex, toHex, type Hex } from "../../base/codec/hex.ts";
+import { hashFromBytes, toHash, type Hash } from "../../base/crypto/hash.ts";
 import * as Committee from "../../protocol/Committee.ts";
 import { CommitteeId, ValidatorId } from "../../protocol/scalars.ts";
 import type { EventLog } from "../rpc/l1Data.ts";

@@ -1,7 +1,7 @@
-import { keyHash } from "../../crypto/bls.ts";
+import { keyHash } from "../../base/crypto/bls.ts";
+import { messageOf } from "../../base/runtime/errors.ts";
 import * as Committee from "../../protocol/Committee.ts";
 import type { Height } from "../../protocol/scalars.ts";
-import { messageOf } from "../../runtime/errors.ts";
 import { leasesAt, lightClientAt, stakeTableAt } from "../contracts.ts";
 import { isHistoryGone, unlessDropped } from "../rpc/history.ts";
 import { L1DataError } from "../rpc/l1Errors.ts";

@@ -1,10 +1,10 @@
 import { decodeRlp, encodeRlp, keccak256 } from "ethers";
 import { z } from "zod";
 
-import type { Hex } from "../../codec/hex.ts";
-import { hexPattern, quantity } from "../../codec/schemas.ts";
-import type { Hash } from "../../crypto/hash.ts";
-import { messageOf } from "../../runtime/errors.ts";
+import type { Hex } from "../../base/codec/hex.ts";
+import { hexPattern, quantity } from "../../base/codec/schemas.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
+import { messageOf } from "../../base/runtime/errors.ts";
 import { L1DataError } from "../rpc/l1Errors.ts";
 
 /** Sends a JSON-RPC request to L1. */

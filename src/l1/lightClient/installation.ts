@@ -1,8 +1,8 @@
 import type { Provider } from "ethers";
 
-import { concatBytes, fromHex, toHex, type Hex } from "../../codec/hex.ts";
-import { keyHash, PUBLIC_KEY_BYTES } from "../../crypto/bls.ts";
-import type { Hash } from "../../crypto/hash.ts";
+import { concatBytes, fromHex, toHex, type Hex } from "../../base/codec/hex.ts";
+import { keyHash, PUBLIC_KEY_BYTES } from "../../base/crypto/bls.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
 import * as Committee from "../../protocol/Committee.ts";
 import { L1DataError } from "../rpc/l1Errors.ts";
 

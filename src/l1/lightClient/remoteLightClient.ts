@@ -1,7 +1,7 @@
-import type { Hex } from "../../codec/hex.ts";
-import { hashFromBytes, keccak256, toHash, ZERO_HASH, type Hash } from "../../crypto/hash.ts";
-import type { Standing } from "../../lightclient/adoption.ts";
-import * as Checkpoint from "../../lightclient/checkpoint.ts";
+import type { Hex } from "../../base/codec/hex.ts";
+import { hashFromBytes, keccak256, toHash, ZERO_HASH, type Hash } from "../../base/crypto/hash.ts";
+import type { Standing } from "../../protocol/lightclient/adoption.ts";
+import * as Checkpoint from "../../protocol/lightclient/checkpoint.ts";
 import { CommitteeId, Height } from "../../protocol/scalars.ts";
 import { L1DataError } from "../rpc/l1Errors.ts";
 import { proveStorage, type L1Request, type ProvenStorage } from "./storageProof.ts";

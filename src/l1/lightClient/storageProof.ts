@@ -1,9 +1,9 @@
 import { z } from "zod";
 
-import type { Hex } from "../../codec/hex.ts";
-import type { Hash } from "../../crypto/hash.ts";
+import type { Hex } from "../../base/codec/hex.ts";
+import { quantity } from "../../base/codec/schemas.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
 import { L1DataError } from "../rpc/l1Errors.ts";
-import { quantity } from "../../codec/schemas.ts";
 import { hexBytes, readHeader, type L1Request } from "./blockHeader.ts";
 
 /** Proofs of L1 storage for other chains, which know the hashes of L1 blocks. */

@@ -1,5 +1,5 @@
-import { fromHex } from "../../codec/hex.ts";
-import { keccak256 } from "../../crypto/hash.ts";
+import { fromHex } from "../../base/codec/hex.ts";
+import { keccak256 } from "../../base/crypto/hash.ts";
 
 /** `logsBloom` of a block's header: 2,048 bits, of which each address and topic of its events sets three. */
 export type Bloom = Uint8Array;

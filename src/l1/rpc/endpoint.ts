@@ -1,8 +1,8 @@
-import { quantityPattern } from "../../codec/schemas.ts";
-import { RpcEndpoint } from "../../http/rpcEndpoint.ts";
-import type { Clock } from "../../runtime/clock.ts";
-import type { Logger } from "../../runtime/logger.ts";
-import { backoffMs, type Backoff } from "../../runtime/retry.ts";
+import { quantityPattern } from "../../base/codec/schemas.ts";
+import { RpcEndpoint } from "../../base/http/rpcEndpoint.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
+import { backoffMs, type Backoff } from "../../base/runtime/retry.ts";
 import { L1DataError, L1WrongChainError, type EndpointFailure } from "./l1Errors.ts";
 import { EndpointFault, requestRpc, type RpcAnswer } from "./rpcRequest.ts";
 

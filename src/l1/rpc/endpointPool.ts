@@ -1,5 +1,5 @@
-import { endpointName } from "../../http/endpointNames.ts";
-import type { CancelTimer, Clock } from "../../runtime/clock.ts";
+import { endpointName } from "../../base/http/endpointNames.ts";
+import type { CancelTimer, Clock } from "../../base/runtime/clock.ts";
 import { quorumOf } from "./agreement.ts";
 import { Endpoint, type Check, type EndpointHealth, type EndpointOptions } from "./endpoint.ts";
 import { L1UnavailableError, type EndpointFailure } from "./l1Errors.ts";

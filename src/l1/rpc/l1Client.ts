@@ -1,4 +1,4 @@
-import type { Hash } from "../../crypto/hash.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
 import { Endpoints, type EndpointsOptions } from "./endpoints.ts";
 import { parseBlock, type L1Block, type L1Log } from "./l1Data.ts";
 import { L1DataError, L1UnavailableError } from "./l1Errors.ts";

@@ -1,6 +1,6 @@
-import { fromHex, isHex } from "../../codec/hex.ts";
-import { hexPattern, quantityPattern } from "../../codec/schemas.ts";
-import { toHash, type Hash } from "../../crypto/hash.ts";
+import { fromHex, isHex } from "../../base/codec/hex.ts";
+import { hexPattern, quantityPattern } from "../../base/codec/schemas.ts";
+import { toHash, type Hash } from "../../base/crypto/hash.ts";
 import type { Bloom } from "./bloom.ts";
 import { L1DataError } from "./l1Errors.ts";
 

@@ -1,4 +1,4 @@
-import { ExpectedError } from "../../runtime/exitCode.ts";
+import { ExpectedError } from "../../base/runtime/exitCode.ts";
 import type { RpcFault } from "./rpcErrors.ts";
 
 /** Why one endpoint did not answer a request. */

@@ -1,4 +1,4 @@
-import type { Hash } from "../../crypto/hash.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
 import { mayHold } from "./bloom.ts";
 import type { Endpoints } from "./endpoints.ts";
 import { parseLog, type L1Block, type L1Log } from "./l1Data.ts";

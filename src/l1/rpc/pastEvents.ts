@@ -1,6 +1,6 @@
 import type { Block, Log, Provider, TopicFilter } from "ethers";
 
-import { messageOf } from "../../runtime/errors.ts";
+import { messageOf } from "../../base/runtime/errors.ts";
 import { HISTORY_REMEDY, isHistoryGone } from "./history.ts";
 import { isL1Unavailable } from "./l1Errors.ts";
 import { isRangeTooLarge } from "./l1Logs.ts";

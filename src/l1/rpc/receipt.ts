@@ -1,7 +1,7 @@
 import type { Provider, TransactionReceipt, TransactionResponse } from "ethers";
 
-import { sleep, type Clock } from "../../runtime/clock.ts";
-import { backoffMs, type Backoff } from "../../runtime/retry.ts";
+import { sleep, type Clock } from "../../base/runtime/clock.ts";
+import { backoffMs, type Backoff } from "../../base/runtime/retry.ts";
 import { isL1Unavailable } from "./l1Errors.ts";
 
 /** A transaction that a node has accepted. */

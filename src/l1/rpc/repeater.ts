@@ -1,4 +1,4 @@
-import { sleep, type Clock } from "../../runtime/clock.ts";
+import { sleep, type Clock } from "../../base/runtime/clock.ts";
 import { saysDropped } from "./history.ts";
 import { L1UnavailableError, type EndpointFailure } from "./l1Errors.ts";
 import { mayBeRange } from "./rpcErrors.ts";

@@ -1,6 +1,6 @@
 /**
  * Classifies the errors of L1 nodes (geth, reth, Nethermind, Besu, Erigon, anvil, Hardhat) and providers by their
- * messages, because they use the same codes for different things. `test/l1/rpcErrors.test.ts` lists the messages with
+ * messages, because they use the same codes for different things. `test/l1/rpc/rpcErrors.test.ts` lists the messages with
  * their sources.
  */
 

@@ -1,5 +1,5 @@
-import { NoResponseError, type HttpResponse } from "../../http/request.ts";
-import { ANSWER_BYTES_MAX, type RpcEndpoint } from "../../http/rpcEndpoint.ts";
+import { NoResponseError, type HttpResponse } from "../../base/http/request.ts";
+import { ANSWER_BYTES_MAX, type RpcEndpoint } from "../../base/http/rpcEndpoint.ts";
 import { faultOf, isEndpointFault, type RpcFault } from "./rpcErrors.ts";
 
 const REASON_LENGTH_MAX = 300;

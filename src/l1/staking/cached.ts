@@ -1,4 +1,4 @@
-import { systemClock } from "../../runtime/clock.ts";
+import { systemClock } from "../../base/runtime/clock.ts";
 
 /** Caches the result of `ask` for `forMs`. A failure is not cached. */
 export function cached<T>(forMs: number, ask: () => Promise<T>): () => Promise<T> {

@@ -1,7 +1,7 @@
 import { zeroPadValue, type Log } from "ethers";
 
-import { systemClock } from "../../runtime/clock.ts";
-import { setNewest } from "../../runtime/keepNewest.ts";
+import { systemClock } from "../../base/runtime/clock.ts";
+import { setNewest } from "../../base/runtime/keepNewest.ts";
 import { readTicketCount } from "../deployment/ticketCount.ts";
 import { DROPPED, readPastEvents, type Gap } from "../rpc/pastEvents.ts";
 import { mapInBatches, numbersFrom } from "../rpc/ranges.ts";

@@ -1,6 +1,6 @@
 import { decodeBytes32String, encodeBytes32String } from "ethers";
 
-import { SetupError } from "../../runtime/exitCode.ts";
+import { SetupError } from "../../base/runtime/exitCode.ts";
 
 /** A validator's name and website from L1. Either is empty if the operator did not set it, or if it is invalid. */
 export interface Profile {

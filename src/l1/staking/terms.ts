@@ -1,4 +1,4 @@
-import { systemClock } from "../../runtime/clock.ts";
+import { systemClock } from "../../base/runtime/clock.ts";
 import { immutablesOf } from "../deployment/deployedCode.ts";
 import { atOneBlock } from "../rpc/atOneBlock.ts";
 import { L1DataError } from "../rpc/l1Errors.ts";

@@ -1,4 +1,4 @@
-import { systemClock } from "../../runtime/clock.ts";
+import { systemClock } from "../../base/runtime/clock.ts";
 import type { StakeTable } from "../contracts.ts";
 import { atOneBlock } from "../rpc/atOneBlock.ts";
 import { mapInBatches, numbersFrom } from "../rpc/ranges.ts";

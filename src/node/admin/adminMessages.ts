@@ -2,8 +2,8 @@ import { join } from "node:path";
 
 import * as z from "zod";
 
-import { DUTIES } from "../../api/health.ts";
-import * as Scalar from "../../api/scalars.ts";
+import { DUTIES } from "../../protocol/api/health.ts";
+import * as Scalar from "../../protocol/api/scalars.ts";
 
 export const RESUME_PATH = "/resume";
 export const HEALTH_PATH = "/health";

@@ -5,10 +5,10 @@ import type { Server } from "node:http";
 import type { FastifyInstance, FastifyReply } from "fastify";
 import * as z from "zod";
 
-import type { ResumeRefusal, ResumeRequest } from "../../api/resume.ts";
-import { toJson } from "../../codec/json.ts";
-import { createServer } from "../../http/server.ts";
-import { codeOf } from "../../runtime/errors.ts";
+import { toJson } from "../../base/codec/json.ts";
+import { createServer } from "../../base/http/server.ts";
+import { codeOf } from "../../base/runtime/errors.ts";
+import type { ResumeRefusal, ResumeRequest } from "../../protocol/api/resume.ts";
 import {
   AdminError,
   adminSocketPath,

@@ -1,8 +1,8 @@
-import { beginningOf } from "../../chain/beginning.ts";
-import type { ChainStore } from "../../chain/chainStore.ts";
-import type { RunningEpoch } from "../../engine/engine.ts";
 import type { L1View } from "../../l1/follower/l1View.ts";
 import type { Epoch } from "../../protocol/scalars.ts";
+import { beginningOf } from "../chain/beginning.ts";
+import type { ChainStore } from "../chain/chainStore.ts";
+import type { RunningEpoch } from "../engine/engine.ts";
 
 /** What the main loop is doing. */
 export type Activity =

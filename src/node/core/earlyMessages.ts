@@ -1,6 +1,6 @@
-import { epochOf, type EpochMessage } from "../../mesh/message.ts";
-import type { PeerId } from "../../network/transport.ts";
 import type { Epoch } from "../../protocol/scalars.ts";
+import { epochOf, type EpochMessage } from "../mesh/message.ts";
+import type { PeerId } from "../network/transport.ts";
 
 /**
  * Limits on the messages per member and on the total size. When the total is exceeded, the member that uses the most

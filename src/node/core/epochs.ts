@@ -1,8 +1,8 @@
-import type { Ending } from "../../engine/driver.ts";
-import { isBug } from "../../runtime/assert.ts";
-import { sleep, type Clock } from "../../runtime/clock.ts";
-import type { Logger } from "../../runtime/logger.ts";
-import { backoffMs, type Backoff } from "../../runtime/retry.ts";
+import { isBug } from "../../base/runtime/assert.ts";
+import { sleep, type Clock } from "../../base/runtime/clock.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
+import { backoffMs, type Backoff } from "../../base/runtime/retry.ts";
+import type { Ending } from "../engine/driver.ts";
 import type { Stages } from "./stages.ts";
 
 /** The pause after an internal error. */

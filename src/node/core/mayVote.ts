@@ -1,5 +1,5 @@
-import type { KnownLightClientState } from "../../chain/records.ts";
 import type { LightClientState } from "../../l1/follower/l1View.ts";
+import type { KnownLightClientState } from "../chain/records.ts";
 
 /**
  * This function decides whether a node may take part in an epoch at all. `consensus/safety.ts` then decides each vote.

@@ -1,11 +1,11 @@
-import { beginningOf } from "../../chain/beginning.ts";
-import type { ChainStore } from "../../chain/chainStore.ts";
-import type { Committees } from "../../chain/committees.ts";
 import type { L1View } from "../../l1/follower/l1View.ts";
-import { CommitteePeers } from "../../mesh/committeePeers.ts";
-import type { Transport } from "../../network/transport.ts";
 import type { Committee } from "../../protocol/Committee.ts";
-import type { OwnKeys } from "../../signer/ownKeys.ts";
+import { beginningOf } from "../chain/beginning.ts";
+import type { ChainStore } from "../chain/chainStore.ts";
+import type { Committees } from "../chain/committees.ts";
+import { CommitteePeers } from "../mesh/committeePeers.ts";
+import type { Transport } from "../network/transport.ts";
+import type { OwnKeys } from "../signer/ownKeys.ts";
 
 export interface PeersPorts {
   readonly l1: L1View;

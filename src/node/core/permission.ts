@@ -1,12 +1,12 @@
-import type { ChainStore } from "../../chain/chainStore.ts";
-import type { KnownLightClientState } from "../../chain/records.ts";
-import type { ForkGuard } from "../../forks/forkGuard.ts";
-import type { ResumeCollector } from "../../forks/resumption.ts";
+import type { Supervisor } from "../../base/runtime/supervisor.ts";
 import type { L1View } from "../../l1/follower/l1View.ts";
 import type { Epoch } from "../../protocol/scalars.ts";
-import type { Supervisor } from "../../runtime/supervisor.ts";
-import type { OwnKeys } from "../../signer/ownKeys.ts";
-import { dueResume } from "../../sync/resume.ts";
+import type { ChainStore } from "../chain/chainStore.ts";
+import type { KnownLightClientState } from "../chain/records.ts";
+import type { ForkGuard } from "../forks/forkGuard.ts";
+import type { ResumeCollector } from "../forks/resumption.ts";
+import type { OwnKeys } from "../signer/ownKeys.ts";
+import { dueResume } from "../sync/resume.ts";
 import { mayVote, stateToStore } from "./mayVote.ts";
 
 export interface PermissionPorts {

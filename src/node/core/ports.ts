@@ -1,20 +1,20 @@
-import type { PayloadFiles } from "../../chain/payloadFiles.ts";
-import type { Tuning } from "../../consensus/context.ts";
-import type { Bls } from "../../crypto/bls.ts";
-import type { EngineObserver } from "../../engine/environment.ts";
-import type { Journal } from "../../engine/voteLog.ts";
+import type { Bls } from "../../base/crypto/bls.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
+import type { Random } from "../../base/runtime/random.ts";
+import type { Thread } from "../../base/runtime/workQueue.ts";
+import type { Store } from "../../base/storage/store.ts";
 import type { L1View } from "../../l1/follower/l1View.ts";
-import type * as Mempool from "../../mempool/mempool.ts";
-import type { Transport } from "../../network/transport.ts";
 import type { ClusterConfig } from "../../protocol/ClusterConfig.ts";
+import type { Tuning } from "../../protocol/consensus/context.ts";
 import type { Domain } from "../../protocol/Domain.ts";
-import type { Clock } from "../../runtime/clock.ts";
-import type { Logger } from "../../runtime/logger.ts";
-import type { Random } from "../../runtime/random.ts";
-import type { Thread } from "../../runtime/workQueue.ts";
-import type { VotingKeys } from "../../signer/signer.ts";
-import type { Store } from "../../storage/store.ts";
-import type { Source } from "../../sync/fetcher.ts";
+import type { PayloadFiles } from "../chain/payloadFiles.ts";
+import type { EngineObserver } from "../engine/environment.ts";
+import type { Journal } from "../engine/voteLog.ts";
+import type * as Mempool from "../mempool/mempool.ts";
+import type { Transport } from "../network/transport.ts";
+import type { VotingKeys } from "../signer/signer.ts";
+import type { Source } from "../sync/fetcher.ts";
 import type { ProposalObserver } from "./router.ts";
 
 /** The dependencies that differ between production and simulation. The caller is responsible for closing them. */

@@ -1,15 +1,15 @@
-import { beginningOf } from "../../chain/beginning.ts";
-import type { ChainStore } from "../../chain/chainStore.ts";
-import type { RunningEpoch } from "../../engine/engine.ts";
-import type { Members } from "../../engine/members.ts";
-import type { ForkGuard } from "../../forks/forkGuard.ts";
-import type { Mesh } from "../../mesh/mesh.ts";
-import { epochOf, type EpochMessage } from "../../mesh/message.ts";
-import type { PeerId } from "../../network/transport.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
+import type { Supervisor } from "../../base/runtime/supervisor.ts";
 import type { Proposal } from "../../protocol/Proposal.ts";
 import type { Epoch } from "../../protocol/scalars.ts";
-import type { Clock } from "../../runtime/clock.ts";
-import type { Supervisor } from "../../runtime/supervisor.ts";
+import { beginningOf } from "../chain/beginning.ts";
+import type { ChainStore } from "../chain/chainStore.ts";
+import type { RunningEpoch } from "../engine/engine.ts";
+import type { Members } from "../engine/members.ts";
+import type { ForkGuard } from "../forks/forkGuard.ts";
+import type { Mesh } from "../mesh/mesh.ts";
+import { epochOf, type EpochMessage } from "../mesh/message.ts";
+import type { PeerId } from "../network/transport.ts";
 import type { Present } from "./activity.ts";
 import { EarlyMessages } from "./earlyMessages.ts";
 

@@ -1,6 +1,6 @@
-import { every } from "../../runtime/every.ts";
-import type { Supervisor } from "../../runtime/supervisor.ts";
-import { isAhead, type SyncPorts } from "../../sync/catchUp.ts";
+import { every } from "../../base/runtime/every.ts";
+import type { Supervisor } from "../../base/runtime/supervisor.ts";
+import { isAhead, type SyncPorts } from "../sync/catchUp.ts";
 import type { Present } from "./activity.ts";
 
 /** After this long without a new block, a member checks whether other nodes are ahead. */

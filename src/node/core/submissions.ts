@@ -1,13 +1,13 @@
-import type { SubmitOutcome } from "../../api/submission.ts";
-import type { BlockBudget } from "../../engine/blockBudget.ts";
-import type { Bandwidth } from "../../mempool/bandwidth.ts";
-import type { LeaseBook } from "../../mempool/leases.ts";
-import * as Mempool from "../../mempool/mempool.ts";
-import type { PeerId } from "../../network/transport.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
+import type { SubmitOutcome } from "../../protocol/api/submission.ts";
 import type { BlockLimits } from "../../protocol/ClusterConfig.ts";
 import * as HandoverIndex from "../../protocol/HandoverIndex.ts";
 import * as Transaction from "../../protocol/Transaction.ts";
-import type { Clock } from "../../runtime/clock.ts";
+import type { BlockBudget } from "../engine/blockBudget.ts";
+import type { Bandwidth } from "../mempool/bandwidth.ts";
+import type { LeaseBook } from "../mempool/leases.ts";
+import * as Mempool from "../mempool/mempool.ts";
+import type { PeerId } from "../network/transport.ts";
 
 /** How long a user should wait before retrying when the node is not ready. */
 export const RETRY_AFTER_MS = 1_000;

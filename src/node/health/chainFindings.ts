@@ -1,4 +1,4 @@
-import { span } from "../../runtime/span.ts";
+import { span } from "../../base/runtime/span.ts";
 import type { Stage } from "../core/activity.ts";
 import type { SourceState } from "../sources/sourceWatch.ts";
 import type { Finding } from "./problems.ts";

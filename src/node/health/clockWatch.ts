@@ -1,9 +1,9 @@
-import type { Members } from "../../engine/members.ts";
-import type { PeerId } from "../../network/transport.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
 import type { ClusterConfig } from "../../protocol/ClusterConfig.ts";
 import type { Header } from "../../protocol/Header.ts";
 import type { Proposal } from "../../protocol/Proposal.ts";
-import type { Clock } from "../../runtime/clock.ts";
+import type { Members } from "../engine/members.ts";
+import type { PeerId } from "../network/transport.ts";
 
 /** How many proposals of each member are kept. The network only delays them, so the promptest one counts. */
 const READINGS_MAX = 4;

@@ -1,7 +1,7 @@
-import type { Health } from "../../api/health.ts";
-import type { Clock } from "../../runtime/clock.ts";
-import type { Logger } from "../../runtime/logger.ts";
-import { REPEAT_AFTER_MS } from "../../runtime/withoutRepeats.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
+import { REPEAT_AFTER_MS } from "../../base/runtime/withoutRepeats.ts";
+import type { Health } from "../../protocol/api/health.ts";
 
 /** The most changes that are logged in a minute. A later state is logged once the minute is over. */
 export const CHANGES_MAX = 10;

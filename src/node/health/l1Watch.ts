@@ -1,5 +1,5 @@
+import type { Clock } from "../../base/runtime/clock.ts";
 import type { L1Follower } from "../../l1/follower/l1Follower.ts";
-import type { Clock } from "../../runtime/clock.ts";
 import type { Finding } from "./problems.ts";
 
 /** A node that has not read L1 for this long may be missing a decision made there. */

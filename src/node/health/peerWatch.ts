@@ -1,5 +1,5 @@
-import { peerIdFromKey, type DisconnectReason, type PeerStatus } from "../../network/transport.ts";
 import * as Committee from "../../protocol/Committee.ts";
+import { peerIdFromKey, type DisconnectReason, type PeerStatus } from "../network/transport.ts";
 
 /** What the connections to the other members say about a node's health. */
 

@@ -1,5 +1,5 @@
-import type { Health, HealthProblem } from "../../api/health.ts";
-import { span } from "../../runtime/span.ts";
+import { span } from "../../base/runtime/span.ts";
+import type { Health, HealthProblem } from "../../protocol/api/health.ts";
 
 /** Every problem that a node can have, and what to do about it. Metrics and alerts use the same names. */
 const PROBLEMS = {

@@ -1,5 +1,5 @@
-import type { NodeStatus } from "../../api/health.ts";
-import type { Clock } from "../../runtime/clock.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
+import type { NodeStatus } from "../../protocol/api/health.ts";
 
 /** The period over which a node that is catching up must get closer to the newest block. */
 export const GAIN_MS = 15_000;

@@ -1,12 +1,12 @@
-import { equalBytes } from "../../codec/hex.ts";
-import { keyHash } from "../../crypto/bls.ts";
-import type { Hash } from "../../crypto/hash.ts";
+import { equalBytes } from "../../base/codec/hex.ts";
+import { keyHash } from "../../base/crypto/bls.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
 import type { AddressBook } from "../../l1/deployment/addressBook.ts";
 import type { L1Follower } from "../../l1/follower/l1Follower.ts";
 import type { ValidatorEntry } from "../../l1/follower/stakeTableFold.ts";
-import type { Logger } from "../../runtime/logger.ts";
-import type { Signer } from "../../signer/signer.ts";
 import { networkDecoder } from "../setup/peerAddress.ts";
+import type { Signer } from "../signer/signer.ts";
 
 export interface RegistrationWatchPorts {
   readonly follower: Pick<L1Follower, "validatorOfKey" | "onChange">;

@@ -1,12 +1,12 @@
 import { Counter, Histogram, type Registry } from "@prometheus-io/client";
 
-import type { EnterView, Output } from "../../consensus/output.ts";
-import type { EngineObserver } from "../../engine/environment.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
+import { keepNewest } from "../../base/runtime/keepNewest.ts";
+import type { EnterView, Output } from "../../protocol/consensus/output.ts";
 import type { Offence } from "../../protocol/Evidence.ts";
 import type * as Vote from "../../protocol/Vote.ts";
-import type { Clock } from "../../runtime/clock.ts";
-import { keepNewest } from "../../runtime/keepNewest.ts";
-import { NO_SIGNATURE_CODES, type Signer } from "../../signer/signer.ts";
+import type { EngineObserver } from "../engine/environment.ts";
+import { NO_SIGNATURE_CODES, type Signer } from "../signer/signer.ts";
 
 /** The maximum number of views whose start time is kept for measuring certificate latency. */
 export const VIEWS_MAX = 256;

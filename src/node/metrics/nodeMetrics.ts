@@ -1,9 +1,9 @@
 import { Gauge, type Registry } from "@prometheus-io/client";
 
-import type { Health } from "../../api/health.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
+import { measureProcess } from "../../base/runtime/processMetrics.ts";
 import type { L1Follower } from "../../l1/follower/l1Follower.ts";
-import type { Clock } from "../../runtime/clock.ts";
-import { measureProcess } from "../../runtime/processMetrics.ts";
+import type { Health } from "../../protocol/api/health.ts";
 import type { Core } from "../core/core.ts";
 import { NODE_PROBLEMS } from "../health/problems.ts";
 

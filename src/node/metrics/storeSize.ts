@@ -1,7 +1,7 @@
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 
-import type { Clock } from "../../runtime/clock.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
 
 /** There can be thousands of files, so their sizes are not read for every scrape. */
 const FRESH_MS = 60_000;

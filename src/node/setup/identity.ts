@@ -1,28 +1,28 @@
-import { hexPattern } from "../../codec/schemas.ts";
-import { ConfigError } from "../../config/configTable.ts";
-import type { Bls } from "../../crypto/bls.ts";
-import type { Hash } from "../../crypto/hash.ts";
-import { KeystoreError, readPasswordFile } from "../../program/keystore.ts";
+import { hexPattern } from "../../base/codec/schemas.ts";
+import { ConfigError } from "../../base/config/configTable.ts";
+import type { Bls } from "../../base/crypto/bls.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
+import { KeystoreError, readPasswordFile } from "../../base/program/keystore.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
+import type { Random } from "../../base/runtime/random.ts";
+import { FileSystemError } from "../../base/storage/fileSystem.ts";
+import { nodeFileSystem } from "../../base/storage/nodeFileSystem.ts";
+import { ProtectionRecordError } from "../../base/storage/recordFiles.ts";
 import type { Domain } from "../../protocol/Domain.ts";
-import type { Clock } from "../../runtime/clock.ts";
-import type { Logger } from "../../runtime/logger.ts";
-import type { Random } from "../../runtime/random.ts";
-import { openLocalKeys, type LocalKeys } from "../../signer/localKeys.ts";
-import { InterchangeError } from "../../signer/protectionInterchange.ts";
-import { RemoteKeys } from "../../signer/remoteKeys.ts";
-import type { Link, LinkEvents } from "../../signer/remoteMessages.ts";
-import type { VotingKeys } from "../../signer/signer.ts";
-import { connectToSigner, signerAddress, SignerAddressError, type SignerAddress } from "../../signer/signerAddress.ts";
+import { openLocalKeys, type LocalKeys } from "../signer/localKeys.ts";
+import { InterchangeError } from "../signer/protectionInterchange.ts";
+import { RemoteKeys } from "../signer/remoteKeys.ts";
+import type { Link, LinkEvents } from "../signer/remoteMessages.ts";
+import type { VotingKeys } from "../signer/signer.ts";
+import { connectToSigner, signerAddress, SignerAddressError, type SignerAddress } from "../signer/signerAddress.ts";
 import {
   openValidatorKeys,
   readNextTransportKey,
   readTransportKey,
   type TransportKey,
   type ValidatorKeys,
-} from "../../signer/validatorKeys.ts";
-import { FileSystemError } from "../../storage/fileSystem.ts";
-import { nodeFileSystem } from "../../storage/nodeFileSystem.ts";
-import { ProtectionRecordError } from "../../storage/recordFiles.ts";
+} from "../signer/validatorKeys.ts";
 import type { NodeConfig } from "./nodeConfig.ts";
 
 type KeySettings = Pick<NodeConfig, "keyDir" | "keyPasswordFile">;

@@ -1,4 +1,4 @@
-import { readConfig, type Relation, type Sources, type Table, type Values } from "../../config/configTable.ts";
+import { readConfig, type Relation, type Sources, type Table, type Values } from "../../base/config/configTable.ts";
 import {
   flag,
   httpUrl,
@@ -10,9 +10,9 @@ import {
   optional,
   port,
   text,
-} from "../../config/fieldParsers.ts";
+} from "../../base/config/fieldParsers.ts";
+import { L1_SNAPSHOT_FIELD } from "../../base/program/sharedSettings.ts";
 import { ENDPOINTS_MAX } from "../../l1/rpc/endpoints.ts";
-import { L1_SNAPSHOT_FIELD } from "../../program/sharedSettings.ts";
 
 const GATEWAYS_MAX = 32;
 const PROXIES_MAX = 32;

@@ -1,10 +1,10 @@
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 
-import type { Bls } from "../../crypto/bls.ts";
-import { createNativeBls } from "../../crypto/blsNative.ts";
+import type { Bls } from "../../base/crypto/bls.ts";
+import { createNativeBls } from "../../base/crypto/blsNative.ts";
 
-const CHECK = fileURLToPath(new URL("../../crypto/knownSignature.ts", import.meta.url));
+const CHECK = fileURLToPath(new URL("../../base/crypto/knownSignature.ts", import.meta.url));
 const TIMEOUT_MS = 60_000;
 
 export class BlsUnavailableError extends Error {

@@ -1,16 +1,16 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-import { ChainStore } from "../../chain/chainStore.ts";
-import { openPayloadFiles, type PayloadFiles } from "../../chain/payloadFiles.ts";
-import type { Logger } from "../../runtime/logger.ts";
-import { openDiskStore } from "../../storage/diskStore.ts";
-import { checkLevelDb } from "../../storage/levelDbCheck.ts";
-import { nodeFileSystem } from "../../storage/nodeFileSystem.ts";
-import { moveAside } from "../../storage/setAside.ts";
-import { StoreCorruptError, type Store } from "../../storage/store.ts";
-import { watchedStore } from "../../storage/watchedStore.ts";
-import { WriteAheadLog, WriteAheadLogCorruptError } from "../../storage/writeAheadLog.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
+import { openDiskStore } from "../../base/storage/diskStore.ts";
+import { checkLevelDb } from "../../base/storage/levelDbCheck.ts";
+import { nodeFileSystem } from "../../base/storage/nodeFileSystem.ts";
+import { moveAside } from "../../base/storage/setAside.ts";
+import { StoreCorruptError, type Store } from "../../base/storage/store.ts";
+import { watchedStore } from "../../base/storage/watchedStore.ts";
+import { WriteAheadLog, WriteAheadLogCorruptError } from "../../base/storage/writeAheadLog.ts";
+import { ChainStore } from "../chain/chainStore.ts";
+import { openPayloadFiles, type PayloadFiles } from "../chain/payloadFiles.ts";
 
 export const CHAIN_DIRECTORY = "chain";
 export const JOURNAL_DIRECTORY = "journal";

@@ -1,6 +1,6 @@
 import type { AddressBook } from "../../l1/deployment/addressBook.ts";
 import type { NetworkDecoder, ValidatorEntry } from "../../l1/follower/stakeTableFold.ts";
-import { NetworkFieldError, verifyNetworkField, type NetworkField } from "../../network/networkField.ts";
+import { NetworkFieldError, verifyNetworkField, type NetworkField } from "../network/networkField.ts";
 
 /**
  * Decodes and verifies the network fields of validators. Undefined if a field is invalid. The results are cached,

@@ -1,13 +1,13 @@
 import { z } from "zod";
 
-import { fromHex, isHex, toHex, type Hex } from "../../codec/hex.ts";
-import { hexPattern } from "../../codec/schemas.ts";
-import { keyHash, PUBLIC_KEY_BYTES, type Bls } from "../../crypto/bls.ts";
-import { NetworkFieldError, signNetworkField, verifyNetworkField } from "../../network/networkField.ts";
+import { fromHex, isHex, toHex, type Hex } from "../../base/codec/hex.ts";
+import { hexPattern } from "../../base/codec/schemas.ts";
+import { keyHash, PUBLIC_KEY_BYTES, type Bls } from "../../base/crypto/bls.ts";
+import { expectPresent } from "../../base/runtime/assert.ts";
+import { SetupError } from "../../base/runtime/exitCode.ts";
 import * as Registration from "../../protocol/Registration.ts";
-import { expectPresent } from "../../runtime/assert.ts";
-import { SetupError } from "../../runtime/exitCode.ts";
-import type { ValidatorKeys } from "../../signer/validatorKeys.ts";
+import { NetworkFieldError, signNetworkField, verifyNetworkField } from "../network/networkField.ts";
+import type { ValidatorKeys } from "../signer/validatorKeys.ts";
 
 const FORMAT = "crema-registration-1";
 

@@ -1,5 +1,5 @@
-import { readConfig, type Sources, type Table, type Values } from "../../config/configTable.ts";
-import { text } from "../../config/fieldParsers.ts";
+import { readConfig, type Sources, type Table, type Values } from "../../base/config/configTable.ts";
+import { text } from "../../base/config/fieldParsers.ts";
 import { NODE_FIELDS } from "./nodeConfig.ts";
 
 const { clusterFile, addressBook, keyDir, keyPasswordFile, signerSecretFile, logLevel } = NODE_FIELDS;

@@ -1,16 +1,16 @@
 import * as z from "zod";
 
-import { QUESTIONS_PATH } from "../../api/wire.ts";
-import { decodeAnswer, encodeQuestion } from "../../chain/question.ts";
-import { DecodeError } from "../../codec/reader.ts";
-import { hexText } from "../../codec/schemas.ts";
-import { displayUrl, urlBelow } from "../../http/httpAddress.ts";
-import { NoResponseError, sendRequest, type HttpRequest, type HttpResponse } from "../../http/request.ts";
-import { messageBytesMax } from "../../mesh/message.ts";
+import { DecodeError } from "../../base/codec/reader.ts";
+import { hexText } from "../../base/codec/schemas.ts";
+import { displayUrl, urlBelow } from "../../base/http/httpAddress.ts";
+import { NoResponseError, sendRequest, type HttpRequest, type HttpResponse } from "../../base/http/request.ts";
+import { messageOf } from "../../base/runtime/errors.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
+import { QUESTIONS_PATH } from "../../protocol/api/wire.ts";
 import type { BlockLimits } from "../../protocol/ClusterConfig.ts";
-import { messageOf } from "../../runtime/errors.ts";
-import type { Logger } from "../../runtime/logger.ts";
-import type { Source } from "../../sync/fetcher.ts";
+import { decodeAnswer, encodeQuestion } from "../chain/question.ts";
+import { messageBytesMax } from "../mesh/message.ts";
+import type { Source } from "../sync/fetcher.ts";
 
 const STATUS_BYTES_MAX = 16 * 1024;
 const OCTETS = "application/octet-stream";

@@ -1,12 +1,12 @@
-import type { Hash } from "../../crypto/hash.ts";
-import { endpointName } from "../../http/endpointNames.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
+import { endpointName } from "../../base/http/endpointNames.ts";
+import type { CancelTimer, Clock } from "../../base/runtime/clock.ts";
+import { every } from "../../base/runtime/every.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
+import { timeLimit } from "../../base/runtime/timeLimit.ts";
+import { withoutRepeats } from "../../base/runtime/withoutRepeats.ts";
 import type { BlockLimits } from "../../protocol/ClusterConfig.ts";
-import type { CancelTimer, Clock } from "../../runtime/clock.ts";
-import { every } from "../../runtime/every.ts";
-import type { Logger } from "../../runtime/logger.ts";
-import { timeLimit } from "../../runtime/timeLimit.ts";
-import { withoutRepeats } from "../../runtime/withoutRepeats.ts";
-import type { Source } from "../../sync/fetcher.ts";
+import type { Source } from "../sync/fetcher.ts";
 import { gatewaySource, probeGateway, type Probe } from "./gatewaySource.ts";
 
 /** The interval between status requests to each gateway. */

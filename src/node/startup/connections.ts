@@ -1,11 +1,11 @@
 import { isIP } from "node:net";
 
-import { ConfigError } from "../../config/configTable.ts";
-import { ED25519_SEED_BYTES } from "../../crypto/ed25519.ts";
-import { listen } from "../../http/listen.ts";
-import { messageBytesMax } from "../../mesh/message.ts";
-import { createTlsTransport, type TlsTransport } from "../../network/tlsTransport.ts";
+import { ConfigError } from "../../base/config/configTable.ts";
+import { ED25519_SEED_BYTES } from "../../base/crypto/ed25519.ts";
+import { listen } from "../../base/http/listen.ts";
 import * as Genesis from "../../protocol/Genesis.ts";
+import { messageBytesMax } from "../mesh/message.ts";
+import { createTlsTransport, type TlsTransport } from "../network/tlsTransport.ts";
 import { SourceWatch } from "../sources/sourceWatch.ts";
 import type { Context } from "./context.ts";
 

@@ -1,13 +1,13 @@
 import type { Registry } from "@prometheus-io/client";
 
-import type { Hash } from "../../crypto/hash.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
+import type { Random } from "../../base/runtime/random.ts";
 import type { AddressBook } from "../../l1/deployment/addressBook.ts";
 import type * as ClusterConfig from "../../protocol/ClusterConfig.ts";
 import type { Domain } from "../../protocol/Domain.ts";
 import * as Genesis from "../../protocol/Genesis.ts";
-import type { Clock } from "../../runtime/clock.ts";
-import type { Logger } from "../../runtime/logger.ts";
-import type { Random } from "../../runtime/random.ts";
 import type { NodeConfig } from "../setup/nodeConfig.ts";
 import type { Parts } from "./parts.ts";
 

@@ -1,14 +1,14 @@
-import type { Bls } from "../../crypto/bls.ts";
+import type { Bls } from "../../base/crypto/bls.ts";
+import { currentThread } from "../../base/runtime/workQueue.ts";
+import type { WriteAheadLog } from "../../base/storage/writeAheadLog.ts";
 import type { L1Follower } from "../../l1/follower/l1Follower.ts";
 import { settledL1 } from "../../l1/follower/settledL1.ts";
-import type { TlsTransport } from "../../network/tlsTransport.ts";
-import { currentThread } from "../../runtime/workQueue.ts";
-import type { VotingKeys } from "../../signer/signer.ts";
-import type { WriteAheadLog } from "../../storage/writeAheadLog.ts";
 import { Core } from "../core/core.ts";
 import type { ClockWatch } from "../health/clockWatch.ts";
 import { createConsensusMetrics } from "../metrics/consensusMetrics.ts";
+import type { TlsTransport } from "../network/tlsTransport.ts";
 import { openChain } from "../setup/openStorage.ts";
+import type { VotingKeys } from "../signer/signer.ts";
 import type { SourceWatch } from "../sources/sourceWatch.ts";
 import { domainOf, type Context } from "./context.ts";
 

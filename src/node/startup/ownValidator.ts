@@ -1,12 +1,12 @@
-import type { Bls } from "../../crypto/bls.ts";
+import type { Bls } from "../../base/crypto/bls.ts";
+import { nodeFileSystem } from "../../base/storage/nodeFileSystem.ts";
 import type { L1Follower } from "../../l1/follower/l1Follower.ts";
-import type { Signer, VotingKeys } from "../../signer/signer.ts";
-import { replaceTransportKey } from "../../signer/validatorKeys.ts";
-import { nodeFileSystem } from "../../storage/nodeFileSystem.ts";
 import type { OwnValidator } from "../health/health.ts";
 import { watchRegistration } from "../health/registrationWatch.ts";
 import { measuredSigner } from "../metrics/consensusMetrics.ts";
 import { openNextTransportKey, openTransportKey, openVotingKeys } from "../setup/identity.ts";
+import type { Signer, VotingKeys } from "../signer/signer.ts";
+import { replaceTransportKey } from "../signer/validatorKeys.ts";
 import { domainOf, type Context } from "./context.ts";
 
 /** The keys of this node's validator. */

@@ -1,4 +1,4 @@
-import type { Logger } from "../../runtime/logger.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
 
 /** The opened parts of a node, to be closed in reverse order. */
 export class Parts {

@@ -1,12 +1,12 @@
 import { join } from "node:path";
 
-import type { Health, NodeStatus } from "../../api/health.ts";
-import type { TlsTransport } from "../../network/tlsTransport.ts";
-import { mayPass } from "../../runtime/mayPass.ts";
+import { mayPass } from "../../base/runtime/mayPass.ts";
+import type { Health, NodeStatus } from "../../protocol/api/health.ts";
 import { openAdminSocket, type AdminCommands } from "../admin/adminSocket.ts";
 import type { Core } from "../core/core.ts";
 import type { HealthWatch } from "../health/health.ts";
 import { storeSize } from "../metrics/storeSize.ts";
+import type { TlsTransport } from "../network/tlsTransport.ts";
 import { BLOCKS_DIRECTORY, INDEX_FILE, JOURNAL_DIRECTORY, PAYLOADS_DIRECTORY } from "../setup/openStorage.ts";
 import { spawnGateway } from "../supervisor/gatewayChild.ts";
 import { GatewayProcess } from "../supervisor/gatewayProcess.ts";

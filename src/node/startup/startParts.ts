@@ -1,8 +1,8 @@
-import type { Health } from "../../api/health.ts";
+import { every } from "../../base/runtime/every.ts";
+import { aborted } from "../../base/runtime/timeLimit.ts";
 import { checkContracts } from "../../l1/deployment/contractCheck.ts";
+import type { Health } from "../../protocol/api/health.ts";
 import * as Genesis from "../../protocol/Genesis.ts";
-import { every } from "../../runtime/every.ts";
-import { aborted } from "../../runtime/timeLimit.ts";
 import { ClockWatch } from "../health/clockWatch.ts";
 import { watchHealth, type HealthWatch } from "../health/health.ts";
 import { isBroken } from "../health/problems.ts";

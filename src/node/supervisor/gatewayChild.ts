@@ -3,17 +3,17 @@ import { setPriority } from "node:os";
 import { Duplex } from "node:stream";
 import { fileURLToPath } from "node:url";
 
-import { serveGateway } from "../../gateway/channel.ts";
-import type { GatewayHost } from "../../gateway/link.ts";
-import { assert } from "../../runtime/assert.ts";
-import type { Clock } from "../../runtime/clock.ts";
-import { messageOf } from "../../runtime/errors.ts";
-import type { Logger } from "../../runtime/logger.ts";
+import { assert } from "../../base/runtime/assert.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
+import { messageOf } from "../../base/runtime/errors.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
+import { serveGateway } from "../gateway/channel.ts";
+import type { GatewayHost } from "../gateway/link.ts";
 
 /** Under CPU contention, the voting process gets three times as much CPU time as the gateway. */
 const GATEWAY_NICENESS = 5;
 
-const PROGRAM = fileURLToPath(new URL("../../gateway/main.ts", import.meta.url));
+const PROGRAM = fileURLToPath(new URL("../gateway/main.ts", import.meta.url));
 /** The gateway handles the same payloads as its node, so it gets the same heap settings. */
 const HEAP_FLAG = /^--(initial-old|max-semi)-space-size=/;
 /** How long the gateway has to exit before it is killed. */

@@ -1,10 +1,10 @@
-import { GAP_MAX, type GatewayHost, type GatewaySettings, type NodeLink } from "../../gateway/link.ts";
-import type { CancelTimer, Clock } from "../../runtime/clock.ts";
-import { ConfigError } from "../../runtime/configError.ts";
-import { every } from "../../runtime/every.ts";
-import type { Logger } from "../../runtime/logger.ts";
-import { backoffMs, type Backoff } from "../../runtime/retry.ts";
-import { span } from "../../runtime/span.ts";
+import type { CancelTimer, Clock } from "../../base/runtime/clock.ts";
+import { ConfigError } from "../../base/runtime/configError.ts";
+import { every } from "../../base/runtime/every.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
+import { backoffMs, type Backoff } from "../../base/runtime/retry.ts";
+import { span } from "../../base/runtime/span.ts";
+import { GAP_MAX, type GatewayHost, type GatewaySettings, type NodeLink } from "../gateway/link.ts";
 import type { Finding } from "../health/problems.ts";
 import type { Ending, GatewayChild } from "./gatewayChild.ts";
 

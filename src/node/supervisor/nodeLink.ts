@@ -1,13 +1,13 @@
 import type { Registry } from "@prometheus-io/client";
 
-import type { Health, NodeStatus } from "../../api/health.ts";
-import { LONG_POLL_MS, type NodeLink } from "../../gateway/link.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
+import { Notifier } from "../../base/runtime/notifier.ts";
+import type { Health, NodeStatus } from "../../protocol/api/health.ts";
 import * as Header from "../../protocol/Header.ts";
 import type { Height } from "../../protocol/scalars.ts";
-import type { Clock } from "../../runtime/clock.ts";
-import { Notifier } from "../../runtime/notifier.ts";
-import type { FinalBlocks } from "../../sync/blockWriter.ts";
 import type { Core } from "../core/core.ts";
+import { LONG_POLL_MS, type NodeLink } from "../gateway/link.ts";
+import type { FinalBlocks } from "../sync/blockWriter.ts";
 
 /** The maximum number of evidence entries per response. */
 const EVIDENCE_MAX = 100;

@@ -1,7 +1,7 @@
-import { decodeAll, DecodeError } from "../../codec/reader.ts";
-import { Writer } from "../../codec/writer.ts";
-import { hashBytes, hashFromBytes, type Hash } from "../../crypto/hash.ts";
-import type { BlockSummary, Chain } from "../../rollup/withSequencer.ts";
+import { decodeAll, DecodeError } from "../../base/codec/reader.ts";
+import { Writer } from "../../base/codec/writer.ts";
+import { hashBytes, hashFromBytes, type Hash } from "../../base/crypto/hash.ts";
+import type { BlockSummary, Chain } from "../../protocol/rollup/withSequencer.ts";
 import { hashOf } from "../blockHash.ts";
 import * as Entry from "../chain/entry.ts";
 import { attributesIn } from "../checks/l1Attributes.ts";

@@ -1,8 +1,8 @@
-import type { Hex } from "../../codec/hex.ts";
-import { hexPattern } from "../../codec/schemas.ts";
-import { FieldError, readConfig, type Sources, type Table, type Values } from "../../config/configTable.ts";
-import { optional, port, text } from "../../config/fieldParsers.ts";
-import { LEASE_RELATION, SHARED_FIELDS } from "../../program/sharedSettings.ts";
+import type { Hex } from "../../base/codec/hex.ts";
+import { hexPattern } from "../../base/codec/schemas.ts";
+import { FieldError, readConfig, type Sources, type Table, type Values } from "../../base/config/configTable.ts";
+import { optional, port, text } from "../../base/config/fieldParsers.ts";
+import { LEASE_RELATION, SHARED_FIELDS } from "../../base/program/sharedSettings.ts";
 import { SIDECAR_FIELDS } from "../sidecar/config.ts";
 
 const address = (value: string): Hex => {

@@ -1,6 +1,6 @@
 import { Counter, Gauge, Registry } from "@prometheus-io/client";
 
-import { measureProcess } from "../../runtime/processMetrics.ts";
+import { measureProcess } from "../../base/runtime/processMetrics.ts";
 
 export function createMetrics() {
   const registry = new Registry();

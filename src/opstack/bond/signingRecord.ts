@@ -1,18 +1,18 @@
-import { fromHex, toHex, type Hex } from "../../codec/hex.ts";
-import { decodeAll } from "../../codec/reader.ts";
-import { Writer } from "../../codec/writer.ts";
-import { hashBytes, hashFromBytes, ZERO_HASH, type Hash } from "../../crypto/hash.ts";
-import { NamespaceId } from "../../protocol/scalars.ts";
-import { messageOf } from "../../runtime/errors.ts";
-import type { FileSystem } from "../../storage/fileSystem.ts";
+import { fromHex, toHex, type Hex } from "../../base/codec/hex.ts";
+import { decodeAll } from "../../base/codec/reader.ts";
+import { Writer } from "../../base/codec/writer.ts";
+import { hashBytes, hashFromBytes, ZERO_HASH, type Hash } from "../../base/crypto/hash.ts";
+import { messageOf } from "../../base/runtime/errors.ts";
+import type { FileSystem } from "../../base/storage/fileSystem.ts";
 import {
   createRecordFiles,
   isLost,
   openRecordFiles,
   ProtectionRecordError,
   type RecordLog,
-} from "../../storage/recordFiles.ts";
-import type { WriteAheadLog } from "../../storage/writeAheadLog.ts";
+} from "../../base/storage/recordFiles.ts";
+import type { WriteAheadLog } from "../../base/storage/writeAheadLog.ts";
+import { NamespaceId } from "../../protocol/scalars.ts";
 import type { BlockId } from "../chain/entry.ts";
 
 /**

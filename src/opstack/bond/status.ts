@@ -1,4 +1,4 @@
-import { describeProblems } from "../../program/problems.ts";
+import { describeProblems } from "../../base/program/problems.ts";
 import { staleCrema } from "../../sdk/service/cremaProblems.ts";
 import type { Backlog } from "./backlog.ts";
 import { ENDPOINT_LAG_MS_MAX } from "./bondSigner.ts";

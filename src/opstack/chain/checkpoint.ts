@@ -3,13 +3,13 @@ import { dirname } from "node:path";
 
 import * as z from "zod";
 
-import { fromHex, toHex } from "../../codec/hex.ts";
-import { toJson } from "../../codec/json.ts";
-import { isHash, keccakHash, toHash, type Hash } from "../../crypto/hash.ts";
+import { fromHex, toHex } from "../../base/codec/hex.ts";
+import { toJson } from "../../base/codec/json.ts";
+import { isHash, keccakHash, toHash, type Hash } from "../../base/crypto/hash.ts";
+import { codeOf } from "../../base/runtime/errors.ts";
+import { Serial } from "../../base/runtime/serial.ts";
 import * as Header from "../../protocol/Header.ts";
 import { Height } from "../../protocol/scalars.ts";
-import { codeOf } from "../../runtime/errors.ts";
-import { Serial } from "../../runtime/serial.ts";
 import { inForceOf, type Chain, type ConfirmedChain } from "./confirmedChain.ts";
 import * as Entry from "./entry.ts";
 import type { ReadStep, Start } from "./readChain.ts";

@@ -1,6 +1,6 @@
-import { equalBytes } from "../../codec/hex.ts";
-import { verifyEd25519Native } from "../../crypto/ed25519Native.ts";
-import { keccakHash, type Hash } from "../../crypto/hash.ts";
+import { equalBytes } from "../../base/codec/hex.ts";
+import { verifyEd25519Native } from "../../base/crypto/ed25519Native.ts";
+import { keccakHash, type Hash } from "../../base/crypto/hash.ts";
 import * as Entry from "./entry.ts";
 import * as Settings from "./settings.ts";
 

@@ -1,5 +1,5 @@
-import type { Hash } from "../../crypto/hash.ts";
-import { SetupError } from "../../runtime/exitCode.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
+import { SetupError } from "../../base/runtime/exitCode.ts";
 import type { BlockId } from "./entry.ts";
 import type { Survey } from "./survey.ts";
 

@@ -1,11 +1,11 @@
 import * as z from "zod";
 
-import { fromHex, toHex } from "../../codec/hex.ts";
-import { hexText } from "../../codec/schemas.ts";
-import { signEd25519, verifyEd25519 } from "../../crypto/ed25519.ts";
-import { isHash, toHash } from "../../crypto/hash.ts";
+import { fromHex, toHex } from "../../base/codec/hex.ts";
+import { hexText } from "../../base/codec/schemas.ts";
+import { signEd25519, verifyEd25519 } from "../../base/crypto/ed25519.ts";
+import { isHash, toHash } from "../../base/crypto/hash.ts";
+import { SetupError } from "../../base/runtime/exitCode.ts";
 import { NamespaceId, U64_MAX } from "../../protocol/scalars.ts";
-import { SetupError } from "../../runtime/exitCode.ts";
 import type { Chain } from "./confirmedChain.ts";
 import * as Entry from "./entry.ts";
 import * as Settings from "./settings.ts";

@@ -1,10 +1,10 @@
-import { concatBytes } from "../../codec/hex.ts";
-import { decodeAll, DecodeError, Reader } from "../../codec/reader.ts";
-import { Writer } from "../../codec/writer.ts";
-import { ED25519_SIGNATURE_BYTES } from "../../crypto/ed25519.ts";
-import { hashBytes, hashFromBytes, keccak256, type Hash } from "../../crypto/hash.ts";
+import { concatBytes } from "../../base/codec/hex.ts";
+import { decodeAll, DecodeError, Reader } from "../../base/codec/reader.ts";
+import { Writer } from "../../base/codec/writer.ts";
+import { ED25519_SIGNATURE_BYTES } from "../../base/crypto/ed25519.ts";
+import { hashBytes, hashFromBytes, keccak256, type Hash } from "../../base/crypto/hash.ts";
+import type { Random } from "../../base/runtime/random.ts";
 import type { NamespaceId } from "../../protocol/scalars.ts";
-import type { Random } from "../../runtime/random.ts";
 import { CHECKERS_MAX, SETTINGS_BYTES_MAX } from "./settings.ts";
 
 /** Identifies a namespace in a Crema network. Signatures include it, so they are invalid anywhere else. */

@@ -1,10 +1,10 @@
 import * as z from "zod";
 
-import { canonicalJson } from "../../codec/canonicalJson.ts";
-import { fromHex } from "../../codec/hex.ts";
-import { hexText } from "../../codec/schemas.ts";
-import { keccakHash, toHash, type Hash } from "../../crypto/hash.ts";
-import { SetupError } from "../../runtime/exitCode.ts";
+import { canonicalJson } from "../../base/codec/canonicalJson.ts";
+import { fromHex } from "../../base/codec/hex.ts";
+import { hexText } from "../../base/codec/schemas.ts";
+import { keccakHash, toHash, type Hash } from "../../base/crypto/hash.ts";
+import { SetupError } from "../../base/runtime/exitCode.ts";
 
 /** Maximum number of checkers per chain. */
 export const CHECKERS_MAX = 16;

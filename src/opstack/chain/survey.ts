@@ -1,7 +1,7 @@
-import { keepNewest } from "../../runtime/keepNewest.ts";
-import type { Client } from "../../sdk/client.ts";
+import { ZERO_HASH } from "../../base/crypto/hash.ts";
+import { keepNewest } from "../../base/runtime/keepNewest.ts";
 import { U64_MAX, type Height } from "../../protocol/scalars.ts";
-import { ZERO_HASH } from "../../crypto/hash.ts";
+import type { Client } from "../../sdk/client.ts";
 import { apply, begin, isSigned, type Chain, type ConfirmedChain, type InForce } from "./confirmedChain.ts";
 import * as Entry from "./entry.ts";
 import { LEAD_MS } from "./readChain.ts";

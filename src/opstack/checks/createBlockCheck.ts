@@ -1,5 +1,5 @@
-import { isRpcError, type Rpc } from "../../http/rpcClient.ts";
-import type { Clock } from "../../runtime/clock.ts";
+import { isRpcError, type Rpc } from "../../base/http/rpcClient.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
 import type { Payload } from "../payload.ts";
 import { invalid, unknown, type BlockCheck, type Verdict } from "./blockCheck.ts";
 import { checkForm, compare, isDeposit } from "./derivation.ts";

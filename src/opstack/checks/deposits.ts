@@ -1,8 +1,8 @@
 import { encodeRlp, toBeArray } from "ethers";
 
-import { concatBytes, fromHex, toHex, type Hex } from "../../codec/hex.ts";
-import { Writer } from "../../codec/writer.ts";
-import { hashBytes, keccak256, keccakHash, type Hash } from "../../crypto/hash.ts";
+import { concatBytes, fromHex, toHex, type Hex } from "../../base/codec/hex.ts";
+import { Writer } from "../../base/codec/writer.ts";
+import { hashBytes, keccak256, keccakHash, type Hash } from "../../base/crypto/hash.ts";
 
 /** The type byte of a deposit: an unsigned transaction that comes from L1 or from the chain itself. */
 export const DEPOSIT_TYPE = "0x7e";

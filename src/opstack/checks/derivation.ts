@@ -1,5 +1,5 @@
-import { fromHex, type Hex } from "../../codec/hex.ts";
-import { keccakHash, ZERO_HASH } from "../../crypto/hash.ts";
+import { fromHex, type Hex } from "../../base/codec/hex.ts";
+import { keccakHash, ZERO_HASH } from "../../base/crypto/hash.ts";
 import type { Payload } from "../payload.ts";
 import { invalid, unknown, type Verdict } from "./blockCheck.ts";
 import { attributesDeposit, DEPOSIT_TYPE } from "./deposits.ts";

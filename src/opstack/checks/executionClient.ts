@@ -1,10 +1,10 @@
 import * as z from "zod";
 
-import type { Hex } from "../../codec/hex.ts";
-import { quantity64 } from "../../codec/schemas.ts";
-import type { Hash } from "../../crypto/hash.ts";
-import { callFor, type Rpc } from "../../http/rpcClient.ts";
-import { setNewest } from "../../runtime/keepNewest.ts";
+import type { Hex } from "../../base/codec/hex.ts";
+import { quantity64 } from "../../base/codec/schemas.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
+import { callFor, type Rpc } from "../../base/http/rpcClient.ts";
+import { setNewest } from "../../base/runtime/keepNewest.ts";
 import type { BlockId } from "../chain/entry.ts";
 import { hash, hex, type Payload } from "../payload.ts";
 import { invalid, unknown, type Verdict } from "./blockCheck.ts";

@@ -1,6 +1,6 @@
-import { fromHex, toHex, type Hex } from "../../codec/hex.ts";
-import { Reader } from "../../codec/reader.ts";
-import { Writer } from "../../codec/writer.ts";
+import { fromHex, toHex, type Hex } from "../../base/codec/hex.ts";
+import { Reader } from "../../base/codec/reader.ts";
+import { Writer } from "../../base/codec/writer.ts";
 import { isActive, type RollupConfig } from "./rollupConfig.ts";
 import type { Changes, SystemConfig } from "./systemConfig.ts";
 

@@ -1,7 +1,7 @@
-import { fromHex, toHex, type Hex } from "../../codec/hex.ts";
-import { Reader } from "../../codec/reader.ts";
-import { Writer } from "../../codec/writer.ts";
-import { hashBytes, hashFromBytes } from "../../crypto/hash.ts";
+import { fromHex, toHex, type Hex } from "../../base/codec/hex.ts";
+import { Reader } from "../../base/codec/reader.ts";
+import { Writer } from "../../base/codec/writer.ts";
+import { hashBytes, hashFromBytes } from "../../base/crypto/hash.ts";
 import type { BlockId } from "../chain/entry.ts";
 import type { L1Block } from "./l1Blocks.ts";
 import { wasActive, type RollupConfig } from "./rollupConfig.ts";

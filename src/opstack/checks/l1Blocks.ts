@@ -1,12 +1,12 @@
 import * as z from "zod";
 
-import { fromHex, type Hex } from "../../codec/hex.ts";
-import { quantity64 } from "../../codec/schemas.ts";
-import type { Hash } from "../../crypto/hash.ts";
-import { callFor, RpcResultError, type Rpc } from "../../http/rpcClient.ts";
+import { fromHex, type Hex } from "../../base/codec/hex.ts";
+import { quantity64 } from "../../base/codec/schemas.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
+import { callFor, RpcResultError, type Rpc } from "../../base/http/rpcClient.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
+import { setNewest } from "../../base/runtime/keepNewest.ts";
 import { mayHold } from "../../l1/rpc/bloom.ts";
-import type { Clock } from "../../runtime/clock.ts";
-import { setNewest } from "../../runtime/keepNewest.ts";
 import type { BlockId } from "../chain/entry.ts";
 import { hash, hex } from "../payload.ts";
 import { invalid, unknown, type Verdict } from "./blockCheck.ts";

@@ -1,4 +1,4 @@
-import { keccakHash } from "../../crypto/hash.ts";
+import { keccakHash } from "../../base/crypto/hash.ts";
 import { U64_MAX } from "../../protocol/scalars.ts";
 
 /** The settings in the `SystemConfig` contract on L1 that blocks depend on. */

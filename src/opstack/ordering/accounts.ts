@@ -1,8 +1,8 @@
 import * as z from "zod";
 
-import { quantity } from "../../codec/schemas.ts";
-import type { Hash } from "../../crypto/hash.ts";
-import type { RpcClient } from "../../http/rpcClient.ts";
+import { quantity } from "../../base/codec/schemas.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
+import type { RpcClient } from "../../base/http/rpcClient.ts";
 import type { Accounts, Candidate } from "./order.ts";
 import type { UserTransaction } from "./userTransaction.ts";
 

@@ -1,10 +1,10 @@
 import * as z from "zod";
 
-import { quantity64 } from "../../codec/schemas.ts";
-import { toHash, type Hash } from "../../crypto/hash.ts";
-import { callFor, RpcRefusedError } from "../../http/rpcClient.ts";
-import { keepNewest } from "../../runtime/keepNewest.ts";
-import type { Logger } from "../../runtime/logger.ts";
+import { quantity64 } from "../../base/codec/schemas.ts";
+import { toHash, type Hash } from "../../base/crypto/hash.ts";
+import { callFor, RpcRefusedError } from "../../base/http/rpcClient.ts";
+import { keepNewest } from "../../base/runtime/keepNewest.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
 import { isDeposit } from "../checks/derivation.ts";
 import { hash, hex, parsePayload, type Payload } from "../payload.ts";
 import { CallError } from "../rpcServer.ts";

@@ -1,6 +1,6 @@
-import { readConfig, type Relation, type Sources, type Table, type Values } from "../../config/configTable.ts";
-import { httpUrl, oneOf, optional, port, text } from "../../config/fieldParsers.ts";
-import { LEASE_RELATION, SHARED_FIELDS } from "../../program/sharedSettings.ts";
+import { readConfig, type Relation, type Sources, type Table, type Values } from "../../base/config/configTable.ts";
+import { httpUrl, oneOf, optional, port, text } from "../../base/config/fieldParsers.ts";
+import { LEASE_RELATION, SHARED_FIELDS } from "../../base/program/sharedSettings.ts";
 
 /** Settings of `crema op-order run`. Each can be set by flag, environment variable or configuration file. */
 export const ORDERING_FIELDS = {

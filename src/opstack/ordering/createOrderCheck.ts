@@ -1,4 +1,4 @@
-import { isRpcError } from "../../http/rpcClient.ts";
+import { isRpcError } from "../../base/http/rpcClient.ts";
 import type { BlockCheck } from "../checks/blockCheck.ts";
 import { isDeposit } from "../checks/derivation.ts";
 import { forksThatBegin, parseRollupConfig, sequencerDrift, type RollupConfig } from "../checks/rollupConfig.ts";

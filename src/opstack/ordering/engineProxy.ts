@@ -1,7 +1,7 @@
 import type { FastifyInstance } from "fastify";
 
-import { isAuthorized } from "../../http/engineToken.ts";
-import type { Clock } from "../../runtime/clock.ts";
+import { isAuthorized } from "../../base/http/engineToken.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
 import { createProxyServer, type ServerLimits } from "../proxy/server.ts";
 import type { Handler } from "../rpcServer.ts";
 import { BlockBuilder, type BlockBuilderPorts } from "./blockBuilder.ts";

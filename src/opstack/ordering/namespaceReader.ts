@@ -1,9 +1,9 @@
-import { isRpcError, type RpcClient } from "../../http/rpcClient.ts";
+import { isRpcError, type RpcClient } from "../../base/http/rpcClient.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
+import { Notifier } from "../../base/runtime/notifier.ts";
+import { retry, retryUntilAborted, type Backoff } from "../../base/runtime/retry.ts";
 import type { NamespaceId } from "../../protocol/scalars.ts";
-import type { Clock } from "../../runtime/clock.ts";
-import type { Logger } from "../../runtime/logger.ts";
-import { Notifier } from "../../runtime/notifier.ts";
-import { retry, retryUntilAborted, type Backoff } from "../../runtime/retry.ts";
 import type { NamespaceContent } from "../../sdk/blocks/verifiedBlock.ts";
 import type { Client } from "../../sdk/client.ts";
 import { recoverSenders } from "./accounts.ts";

@@ -1,4 +1,4 @@
-import type { Hex } from "../../codec/hex.ts";
+import type { Hex } from "../../base/codec/hex.ts";
 import type { Verdict } from "../checks/blockCheck.ts";
 import { coversFloor, highestCost, type Terms } from "./terms.ts";
 import type { UserTransaction } from "./userTransaction.ts";

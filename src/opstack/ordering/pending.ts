@@ -1,5 +1,5 @@
-import type { Hash } from "../../crypto/hash.ts";
-import type { RpcClient } from "../../http/rpcClient.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
+import type { RpcClient } from "../../base/http/rpcClient.ts";
 import { accountsAfter } from "./accounts.ts";
 import type { NamespaceReader } from "./namespaceReader.ts";
 import type { Accounts, Candidate } from "./order.ts";

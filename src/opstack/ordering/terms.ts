@@ -1,8 +1,8 @@
 import { decodeRlp } from "ethers";
 import * as z from "zod";
 
-import type { Hex } from "../../codec/hex.ts";
-import { quantity64 } from "../../codec/schemas.ts";
+import type { Hex } from "../../base/codec/hex.ts";
+import { quantity64 } from "../../base/codec/schemas.ts";
 import { DEPOSIT_TYPE } from "../checks/deposits.ts";
 import { isDeposit } from "../checks/derivation.ts";
 import { attributesIn, type L1Attributes } from "../checks/l1Attributes.ts";

@@ -1,13 +1,13 @@
 import * as z from "zod";
 
-import { fromHex } from "../../codec/hex.ts";
-import { quantity64 } from "../../codec/schemas.ts";
-import type { Hash } from "../../crypto/hash.ts";
-import { callFor, RpcRefusedError, type RpcClient } from "../../http/rpcClient.ts";
-import type { Call } from "../../http/rpcEndpoint.ts";
+import { fromHex } from "../../base/codec/hex.ts";
+import { quantity64 } from "../../base/codec/schemas.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
+import { callFor, RpcRefusedError, type RpcClient } from "../../base/http/rpcClient.ts";
+import type { Call } from "../../base/http/rpcEndpoint.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
-import type { Clock } from "../../runtime/clock.ts";
-import type { Logger } from "../../runtime/logger.ts";
 import type { Client } from "../../sdk/client.ts";
 import { SdkError } from "../../sdk/errors.ts";
 import type { Queued } from "../../sdk/transactions/submit.ts";

@@ -1,7 +1,7 @@
-import { concatBytes, toHex, type Hex } from "../../codec/hex.ts";
-import { DecodeError } from "../../codec/reader.ts";
-import { encodeRlp, rlpInteger, rlpItems, rlpListHeader, rlpNumber, type RlpItem } from "../../codec/rlp.ts";
-import { keccakHash, type Hash } from "../../crypto/hash.ts";
+import { concatBytes, toHex, type Hex } from "../../base/codec/hex.ts";
+import { DecodeError } from "../../base/codec/reader.ts";
+import { encodeRlp, rlpInteger, rlpItems, rlpListHeader, rlpNumber, type RlpItem } from "../../base/codec/rlp.ts";
+import { keccakHash, type Hash } from "../../base/crypto/hash.ts";
 
 /** The fields of a user transaction that determine its position in a block. */
 export interface UserTransaction {

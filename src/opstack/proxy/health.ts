@@ -1,7 +1,7 @@
 import { Gauge, Registry } from "@prometheus-io/client";
 
-import type { HealthReports } from "../../http/health.ts";
-import { describeProblems } from "../../program/problems.ts";
+import type { HealthReports } from "../../base/http/health.ts";
+import { describeProblems } from "../../base/program/problems.ts";
 
 /**
  * The health of `op-order` or `op-tags`, which only has a port for users. `failing` names the parts that do not work. Their causes

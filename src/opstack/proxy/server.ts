@@ -1,7 +1,7 @@
 import type { FastifyInstance } from "fastify";
 
-import { allowCrossOrigin } from "../../http/crossOrigin.ts";
-import { createServer } from "../../http/server.ts";
+import { allowCrossOrigin } from "../../base/http/crossOrigin.ts";
+import { createServer } from "../../base/http/server.ts";
 import { addRpcRoute, type RpcLimits, type RpcService } from "../rpcServer.ts";
 
 export interface ServerLimits extends RpcLimits {

@@ -1,6 +1,6 @@
-import type { Clock } from "../../runtime/clock.ts";
-import { timeLimit } from "../../runtime/timeLimit.ts";
-import { keccakHash, type Hash } from "../../crypto/hash.ts";
+import { keccakHash, type Hash } from "../../base/crypto/hash.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
+import { timeLimit } from "../../base/runtime/timeLimit.ts";
 import { isSigned, type Chain } from "../chain/confirmedChain.ts";
 import * as Entry from "../chain/entry.ts";
 import { unpack, type Payload } from "../payload.ts";

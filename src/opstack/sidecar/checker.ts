@@ -1,6 +1,6 @@
-import { equalBytes } from "../../codec/hex.ts";
-import { signEd25519 } from "../../crypto/ed25519.ts";
-import { expectPresent } from "../../runtime/assert.ts";
+import { equalBytes } from "../../base/codec/hex.ts";
+import { signEd25519 } from "../../base/crypto/ed25519.ts";
+import { expectPresent } from "../../base/runtime/assert.ts";
 import { keyOf, type Settings } from "../chain/settings.ts";
 import type { Confirmed } from "./confirmed.ts";
 

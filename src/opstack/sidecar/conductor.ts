@@ -1,10 +1,10 @@
 import type { FastifyInstance } from "fastify";
 
-import { reportsFromStatus } from "../../http/health.ts";
-import type { Call } from "../../http/rpcEndpoint.ts";
-import { createServer } from "../../http/server.ts";
-import { messageOf } from "../../runtime/errors.ts";
-import type { Logger } from "../../runtime/logger.ts";
+import { reportsFromStatus } from "../../base/http/health.ts";
+import type { Call } from "../../base/http/rpcEndpoint.ts";
+import { createServer } from "../../base/http/server.ts";
+import { messageOf } from "../../base/runtime/errors.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
 import { addHealthRoutes } from "../healthRoutes.ts";
 import { PAYLOAD_JSON_BYTES_MAX, parsePayload } from "../payload.ts";
 import {

@@ -1,5 +1,5 @@
-import { fromHex } from "../../codec/hex.ts";
-import { hexPattern } from "../../codec/schemas.ts";
+import { fromHex } from "../../base/codec/hex.ts";
+import { hexPattern } from "../../base/codec/schemas.ts";
 import {
   FieldError,
   readConfig,
@@ -7,9 +7,9 @@ import {
   type Sources,
   type Table,
   type Values,
-} from "../../config/configTable.ts";
-import { flag, httpUrl, integer, list, oneOf, optional, port, text } from "../../config/fieldParsers.ts";
-import { LEASE_RELATION, SHARED_FIELDS } from "../../program/sharedSettings.ts";
+} from "../../base/config/configTable.ts";
+import { flag, httpUrl, integer, list, oneOf, optional, port, text } from "../../base/config/fieldParsers.ts";
+import { LEASE_RELATION, SHARED_FIELDS } from "../../base/program/sharedSettings.ts";
 import { CHECKERS_MAX } from "../chain/settings.ts";
 import type { Peer } from "./peers.ts";
 

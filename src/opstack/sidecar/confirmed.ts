@@ -1,6 +1,6 @@
-import type { Hash } from "../../crypto/hash.ts";
-import { keepNewest } from "../../runtime/keepNewest.ts";
-import { Notifier } from "../../runtime/notifier.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
+import { keepNewest } from "../../base/runtime/keepNewest.ts";
+import { Notifier } from "../../base/runtime/notifier.ts";
 import { SETTINGS_AGE_MS_MAX, settingsAgeMs, type ConfirmedChain, type InForce } from "../chain/confirmedChain.ts";
 import type { BlockId } from "../chain/entry.ts";
 import type { ReadStep } from "../chain/readChain.ts";

@@ -1,8 +1,8 @@
-import type { Hash } from "../../crypto/hash.ts";
-import type { Problems } from "../../program/problems.ts";
-import type { Clock } from "../../runtime/clock.ts";
-import { Notifier } from "../../runtime/notifier.ts";
-import { isAborted, timeLimit } from "../../runtime/timeLimit.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
+import type { Problems } from "../../base/program/problems.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
+import { Notifier } from "../../base/runtime/notifier.ts";
+import { isAborted, timeLimit } from "../../base/runtime/timeLimit.ts";
 import type { BlockEntry, BlockId } from "../chain/entry.ts";
 import { unpack, type Payload } from "../payload.ts";
 import type { Confirmed } from "./confirmed.ts";

@@ -1,4 +1,4 @@
-import type { Logger } from "../../runtime/logger.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
 import type { Metrics } from "./metrics.ts";
 
 /** CHAIN-3: a halted sidecar signs and forwards no blocks. A halt outlasts a session, and only the chain's owner can end it. */

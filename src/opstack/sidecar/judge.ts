@@ -1,9 +1,9 @@
-import { keccakHash, type Hash } from "../../crypto/hash.ts";
-import { sleep, type Clock } from "../../runtime/clock.ts";
-import { messageOf } from "../../runtime/errors.ts";
-import { setNewest } from "../../runtime/keepNewest.ts";
-import { backoffMs, type Backoff } from "../../runtime/retry.ts";
-import { aborted, isAborted, timeLimit } from "../../runtime/timeLimit.ts";
+import { keccakHash, type Hash } from "../../base/crypto/hash.ts";
+import { sleep, type Clock } from "../../base/runtime/clock.ts";
+import { messageOf } from "../../base/runtime/errors.ts";
+import { setNewest } from "../../base/runtime/keepNewest.ts";
+import { backoffMs, type Backoff } from "../../base/runtime/retry.ts";
+import { aborted, isAborted, timeLimit } from "../../base/runtime/timeLimit.ts";
 import type { BlockCheck, Verdict } from "../checks/blockCheck.ts";
 import type { Payload } from "../payload.ts";
 

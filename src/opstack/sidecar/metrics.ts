@@ -1,6 +1,6 @@
 import { Counter, Gauge, Histogram, Registry } from "@prometheus-io/client";
 
-import { measureProcess } from "../../runtime/processMetrics.ts";
+import { measureProcess } from "../../base/runtime/processMetrics.ts";
 
 const SECONDS_BUCKETS = [0.01, 0.025, 0.05, 0.1, 0.2, 0.3, 0.5, 1, 2, 5, 10, 30];
 

@@ -1,6 +1,6 @@
-import { GRACE_MS, Problems } from "../../program/problems.ts";
-import type { Clock } from "../../runtime/clock.ts";
-import type { Logger } from "../../runtime/logger.ts";
+import { GRACE_MS, Problems } from "../../base/program/problems.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
 
 /** What holds up op-node's own block. An obstacle becomes a problem only if it lasts, and ends when any block is confirmed. */
 export class Obstacles {

@@ -1,10 +1,10 @@
-import type { Hash } from "../../crypto/hash.ts";
-import { sleep, type Clock } from "../../runtime/clock.ts";
-import { messageOf } from "../../runtime/errors.ts";
-import { keepNewest } from "../../runtime/keepNewest.ts";
-import type { Logger } from "../../runtime/logger.ts";
-import { retryUntilAborted } from "../../runtime/retry.ts";
-import { aborted, isAborted, timeLimit } from "../../runtime/timeLimit.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
+import { sleep, type Clock } from "../../base/runtime/clock.ts";
+import { messageOf } from "../../base/runtime/errors.ts";
+import { keepNewest } from "../../base/runtime/keepNewest.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
+import { retryUntilAborted } from "../../base/runtime/retry.ts";
+import { aborted, isAborted, timeLimit } from "../../base/runtime/timeLimit.ts";
 import type { Client } from "../../sdk/client.ts";
 import { ProblemError } from "../../sdk/errors.ts";
 import type { Chain, InForce } from "../chain/confirmedChain.ts";

@@ -1,7 +1,7 @@
 import * as z from "zod";
 
-import { ZERO_HASH, type Hash } from "../../crypto/hash.ts";
-import type { Rpc } from "../../http/rpcClient.ts";
+import { ZERO_HASH, type Hash } from "../../base/crypto/hash.ts";
+import type { Rpc } from "../../base/http/rpcClient.ts";
 import type { BlockId } from "../chain/entry.ts";
 import { hash, type Payload } from "../payload.ts";
 

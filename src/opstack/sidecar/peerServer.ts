@@ -1,9 +1,9 @@
 import type { FastifyInstance } from "fastify";
 
-import { addressGroup } from "../../http/addressGroup.ts";
-import { limitRate, type RateLimit } from "../../http/rateLimit.ts";
-import { createServer } from "../../http/server.ts";
-import { keepNewest } from "../../runtime/keepNewest.ts";
+import { addressGroup } from "../../base/http/addressGroup.ts";
+import { limitRate, type RateLimit } from "../../base/http/rateLimit.ts";
+import { createServer } from "../../base/http/server.ts";
+import { keepNewest } from "../../base/runtime/keepNewest.ts";
 import { CHECKERS_MAX } from "../chain/settings.ts";
 import { ATTEST_PATH } from "./peers.ts";
 import type { Sidecar } from "./sidecar.ts";

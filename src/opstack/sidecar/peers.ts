@@ -1,12 +1,12 @@
 import * as z from "zod";
 
-import { ED25519_SIGNATURE_BYTES } from "../../crypto/ed25519.ts";
-import { verifyEd25519Native } from "../../crypto/ed25519Native.ts";
-import { displayUrl, urlBelow } from "../../http/httpAddress.ts";
-import { NoResponseError, sendRequest } from "../../http/request.ts";
-import { sleep, type Clock } from "../../runtime/clock.ts";
-import { messageOf } from "../../runtime/errors.ts";
-import { isAborted } from "../../runtime/timeLimit.ts";
+import { ED25519_SIGNATURE_BYTES } from "../../base/crypto/ed25519.ts";
+import { verifyEd25519Native } from "../../base/crypto/ed25519Native.ts";
+import { displayUrl, urlBelow } from "../../base/http/httpAddress.ts";
+import { NoResponseError, sendRequest } from "../../base/http/request.ts";
+import { sleep, type Clock } from "../../base/runtime/clock.ts";
+import { messageOf } from "../../base/runtime/errors.ts";
+import { isAborted } from "../../base/runtime/timeLimit.ts";
 import * as Entry from "../chain/entry.ts";
 import { keyOf, type Settings } from "../chain/settings.ts";
 import { PATIENCE_MS } from "./judge.ts";

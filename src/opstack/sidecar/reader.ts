@@ -1,9 +1,9 @@
-import type { Hash } from "../../crypto/hash.ts";
-import type { Problems } from "../../program/problems.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
+import type { Problems } from "../../base/program/problems.ts";
+import { sleep, type Clock } from "../../base/runtime/clock.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
+import { isAborted } from "../../base/runtime/timeLimit.ts";
 import * as Header from "../../protocol/Header.ts";
-import { sleep, type Clock } from "../../runtime/clock.ts";
-import type { Logger } from "../../runtime/logger.ts";
-import { isAborted } from "../../runtime/timeLimit.ts";
 import type { Client } from "../../sdk/client.ts";
 import { ProblemError } from "../../sdk/errors.ts";
 import { READING_CREMA } from "../../sdk/service/cremaProblems.ts";

@@ -1,7 +1,7 @@
-import { sleep, type Clock } from "../../runtime/clock.ts";
-import type { Logger } from "../../runtime/logger.ts";
-import type { Random } from "../../runtime/random.ts";
-import { isAborted } from "../../runtime/timeLimit.ts";
+import { sleep, type Clock } from "../../base/runtime/clock.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
+import type { Random } from "../../base/runtime/random.ts";
+import { isAborted } from "../../base/runtime/timeLimit.ts";
 import type { Client } from "../../sdk/client.ts";
 import { SETTINGS_REPEAT_MS, type Chain } from "../chain/confirmedChain.ts";
 import * as Entry from "../chain/entry.ts";

@@ -1,6 +1,6 @@
-import { listen } from "../../http/listen.ts";
-import { systemClock } from "../../runtime/clock.ts";
-import type { Logger } from "../../runtime/logger.ts";
+import { listen } from "../../base/http/listen.ts";
+import { systemClock } from "../../base/runtime/clock.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
 import { createConductor } from "./conductor.ts";
 import type { SidecarConfig } from "./config.ts";
 import { createPeerServer } from "./peerServer.ts";

@@ -1,8 +1,8 @@
-import { Problems } from "../../program/problems.ts";
-import { sleep, type Clock } from "../../runtime/clock.ts";
-import type { Logger } from "../../runtime/logger.ts";
-import type { Random } from "../../runtime/random.ts";
-import { isAborted, timeLimit } from "../../runtime/timeLimit.ts";
+import { Problems } from "../../base/program/problems.ts";
+import { sleep, type Clock } from "../../base/runtime/clock.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
+import type { Random } from "../../base/runtime/random.ts";
+import { isAborted, timeLimit } from "../../base/runtime/timeLimit.ts";
 import type { Client } from "../../sdk/client.ts";
 import { staleCrema } from "../../sdk/service/cremaProblems.ts";
 import type { Checkpoints } from "../chain/checkpoint.ts";

@@ -1,6 +1,6 @@
-import { isBug } from "../../runtime/assert.ts";
-import { systemRandom } from "../../runtime/random.ts";
-import { retryUntilAborted, type Backoff } from "../../runtime/retry.ts";
+import { isBug } from "../../base/runtime/assert.ts";
+import { systemRandom } from "../../base/runtime/random.ts";
+import { retryUntilAborted, type Backoff } from "../../base/runtime/retry.ts";
 import { READING_CREMA } from "../../sdk/service/cremaProblems.ts";
 import type { Payload } from "../payload.ts";
 import type { Attestation } from "./attestation.ts";

@@ -1,4 +1,4 @@
-import { describeProblems } from "../../program/problems.ts";
+import { describeProblems } from "../../base/program/problems.ts";
 import type { Resources } from "./resources.ts";
 import type { Sidecar } from "./sidecar.ts";
 

@@ -1,10 +1,10 @@
 import { execFile } from "node:child_process";
 
-import type { Hash } from "../../crypto/hash.ts";
-import { GRACE_MS, type Problems } from "../../program/problems.ts";
-import { sleep, type Clock } from "../../runtime/clock.ts";
-import type { Logger } from "../../runtime/logger.ts";
-import { isAborted } from "../../runtime/timeLimit.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
+import { GRACE_MS, type Problems } from "../../base/program/problems.ts";
+import { sleep, type Clock } from "../../base/runtime/clock.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
+import { isAborted } from "../../base/runtime/timeLimit.ts";
 import type { Confirmed } from "./confirmed.ts";
 import type { Feeder } from "./feeder.ts";
 import type { Halt } from "./halt.ts";

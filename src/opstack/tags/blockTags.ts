@@ -1,4 +1,4 @@
-import type { Call } from "../../http/rpcEndpoint.ts";
+import type { Call } from "../../base/http/rpcEndpoint.ts";
 
 export const BLOCK_TAGS = ["latest", "safe", "finalized", "pending"] as const;
 export type BlockTag = (typeof BLOCK_TAGS)[number];

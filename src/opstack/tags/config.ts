@@ -1,6 +1,6 @@
-import { readConfig, type Sources, type Table, type Values } from "../../config/configTable.ts";
-import { httpUrl, list, oneOf, port, text } from "../../config/fieldParsers.ts";
-import { SHARED_FIELDS } from "../../program/sharedSettings.ts";
+import { readConfig, type Sources, type Table, type Values } from "../../base/config/configTable.ts";
+import { httpUrl, list, oneOf, port, text } from "../../base/config/fieldParsers.ts";
+import { SHARED_FIELDS } from "../../base/program/sharedSettings.ts";
 import { BLOCK_TAGS } from "./blockTags.ts";
 
 /** Settings of `crema op-tags run`. Each can be set by flag, environment variable or configuration file. */

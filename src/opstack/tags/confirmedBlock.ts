@@ -1,8 +1,8 @@
 import * as z from "zod";
 
-import { callFor, type Rpc } from "../../http/rpcClient.ts";
-import { GRACE_MS, type Problems } from "../../program/problems.ts";
-import type { Clock } from "../../runtime/clock.ts";
+import { callFor, type Rpc } from "../../base/http/rpcClient.ts";
+import { GRACE_MS, type Problems } from "../../base/program/problems.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
 import type { BlockId } from "../chain/entry.ts";
 import { hash } from "../payload.ts";
 import { CallError, SERVER_ERROR } from "../rpcServer.ts";

@@ -1,10 +1,10 @@
-import { listen } from "../../http/listen.ts";
-import { createRpc } from "../../http/rpcClient.ts";
-import { Problems } from "../../program/problems.ts";
-import { systemClock } from "../../runtime/clock.ts";
-import type { Logger } from "../../runtime/logger.ts";
-import { aborted } from "../../runtime/timeLimit.ts";
-import { withoutRepeats } from "../../runtime/withoutRepeats.ts";
+import { listen } from "../../base/http/listen.ts";
+import { createRpc } from "../../base/http/rpcClient.ts";
+import { Problems } from "../../base/program/problems.ts";
+import { systemClock } from "../../base/runtime/clock.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
+import { aborted } from "../../base/runtime/timeLimit.ts";
+import { withoutRepeats } from "../../base/runtime/withoutRepeats.ts";
 import { addHealthRoutes } from "../healthRoutes.ts";
 import { publicHealth } from "../proxy/health.ts";
 import { createProxyServer, PUBLIC_LIMITS } from "../proxy/server.ts";

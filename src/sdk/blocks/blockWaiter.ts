@@ -1,7 +1,7 @@
+import type { Clock } from "../../base/runtime/clock.ts";
+import { Notifier } from "../../base/runtime/notifier.ts";
+import { timeLimit } from "../../base/runtime/timeLimit.ts";
 import type { Height } from "../../protocol/scalars.ts";
-import type { Clock } from "../../runtime/clock.ts";
-import { Notifier } from "../../runtime/notifier.ts";
-import { timeLimit } from "../../runtime/timeLimit.ts";
 import { streamAddress } from "../transport/endpoints.ts";
 
 /** The part of `WebSocket` that the SDK uses. */

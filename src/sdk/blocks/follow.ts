@@ -1,12 +1,12 @@
-import type { Anchor } from "../../api/views.ts";
-import type { Hash } from "../../crypto/hash.ts";
-import type { NamespaceBlock } from "../../lightclient/confirmation.ts";
-import * as Confirmation from "../../lightclient/confirmation.ts";
-import type { FinalizedHeader } from "../../lightclient/finalizedHeader.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
+import type { Anchor } from "../../protocol/api/views.ts";
 import * as Header from "../../protocol/Header.ts";
+import type { NamespaceBlock } from "../../protocol/lightclient/confirmation.ts";
+import * as Confirmation from "../../protocol/lightclient/confirmation.ts";
+import type { FinalizedHeader } from "../../protocol/lightclient/finalizedHeader.ts";
 import { Height, type NamespaceId } from "../../protocol/scalars.ts";
 import * as Transaction from "../../protocol/Transaction.ts";
-import type { Clock } from "../../runtime/clock.ts";
 import { isTransient, VerificationError } from "../errors.ts";
 import * as Endpoints from "../transport/endpoints.ts";
 import { proveHeader, withFreshAnchor, type ProofReader } from "../trust/finality.ts";

@@ -1,7 +1,7 @@
-import type { Hash } from "../../crypto/hash.ts";
-import type { FinalizedHeader } from "../../lightclient/finalizedHeader.ts";
-import type { NamespaceProof } from "../../lightclient/proofs.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
 import type * as Header from "../../protocol/Header.ts";
+import type { FinalizedHeader } from "../../protocol/lightclient/finalizedHeader.ts";
+import type { NamespaceProof } from "../../protocol/lightclient/proofs.ts";
 import type { NamespaceId } from "../../protocol/scalars.ts";
 
 /** A verified final block. */

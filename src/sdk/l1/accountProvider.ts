@@ -1,9 +1,9 @@
 import { Wallet } from "ethers";
 import * as z from "zod";
 
+import { systemClock } from "../../base/runtime/clock.ts";
 import { Endpoints } from "../../l1/rpc/endpoints.ts";
 import { RpcProvider } from "../../l1/rpc/rpcProvider.ts";
-import { systemClock } from "../../runtime/clock.ts";
 import type { Eip1193Provider } from "./l1Provider.ts";
 
 export interface AccountProviderOptions {

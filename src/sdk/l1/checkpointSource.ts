@@ -1,6 +1,6 @@
-import type { Hash } from "../../crypto/hash.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
 import { HISTORY_REMEDY } from "../../l1/rpc/history.ts";
-import type * as Checkpoint from "../../lightclient/checkpoint.ts";
+import type * as Checkpoint from "../../protocol/lightclient/checkpoint.ts";
 import type { Height } from "../../protocol/scalars.ts";
 import { SdkError } from "../errors.ts";
 

@@ -1,11 +1,11 @@
 import { Contract, Interface, type Log } from "ethers";
 
-import { toHash } from "../../crypto/hash.ts";
+import { toHash } from "../../base/crypto/hash.ts";
 import { atOneBlock } from "../../l1/rpc/atOneBlock.ts";
 import { isHistoryGone } from "../../l1/rpc/history.ts";
 import { isRangeTooLarge } from "../../l1/rpc/l1Logs.ts";
 import { inRanges, RangeSize } from "../../l1/rpc/ranges.ts";
-import { LATEST_POSITION } from "../../lightclient/checkpoint.ts";
+import { LATEST_POSITION } from "../../protocol/lightclient/checkpoint.ts";
 import { Height } from "../../protocol/scalars.ts";
 import {
   CheckpointsUnknownError,

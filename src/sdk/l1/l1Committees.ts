@@ -1,6 +1,6 @@
 import { Contract } from "ethers";
 
-import { ZERO_HASH } from "../../crypto/hash.ts";
+import { ZERO_HASH } from "../../base/crypto/hash.ts";
 import { STATE_REMEDY } from "../../l1/rpc/atOneBlock.ts";
 import { isHistoryGone, L1HistoryError } from "../../l1/rpc/history.ts";
 import * as Committee from "../../protocol/Committee.ts";

@@ -1,9 +1,9 @@
-import { toHex, type Hex } from "../../codec/hex.ts";
-import type { Hash } from "../../crypto/hash.ts";
-import * as Checkpoint from "../../lightclient/checkpoint.ts";
-import type { Confirmation } from "../../lightclient/confirmation.ts";
-import * as L1Proofs from "../../lightclient/l1Proofs.ts";
+import { toHex, type Hex } from "../../base/codec/hex.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
 import * as Header from "../../protocol/Header.ts";
+import * as Checkpoint from "../../protocol/lightclient/checkpoint.ts";
+import type { Confirmation } from "../../protocol/lightclient/confirmation.ts";
+import * as L1Proofs from "../../protocol/lightclient/l1Proofs.ts";
 import type { Height } from "../../protocol/scalars.ts";
 import type { NamespaceContent } from "../blocks/verifiedBlock.ts";
 import { NotCheckpointedError, VerificationError } from "../errors.ts";

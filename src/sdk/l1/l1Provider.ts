@@ -1,9 +1,9 @@
 import { BrowserProvider, Network, type Provider } from "ethers";
 
+import { systemClock } from "../../base/runtime/clock.ts";
 import { Endpoints } from "../../l1/rpc/endpoints.ts";
 import { L1WrongChainError } from "../../l1/rpc/l1Errors.ts";
 import { RpcProvider } from "../../l1/rpc/rpcProvider.ts";
-import { systemClock } from "../../runtime/clock.ts";
 
 /** Browser wallets and viem clients implement this interface. */
 export interface Eip1193Provider {

@@ -1,6 +1,6 @@
-import { readKey } from "../../program/secrets.ts";
+import { readKey } from "../../base/program/secrets.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
 import type { NamespaceId } from "../../protocol/scalars.ts";
-import type { Logger } from "../../runtime/logger.ts";
 import { leaseWithKey, type ClientLease } from "../transactions/lease.ts";
 
 /** Loads the key of the configured lease, if any. The namespace may be known only later. */

@@ -1,11 +1,11 @@
 import { Interface, keccak256 } from "ethers";
 
-import { toHex, fromHex, type Hex } from "../../codec/hex.ts";
-import { hexPattern } from "../../codec/schemas.ts";
-import { toHash, type Hash } from "../../crypto/hash.ts";
+import { toHex, fromHex, type Hex } from "../../base/codec/hex.ts";
+import { hexPattern } from "../../base/codec/schemas.ts";
+import { toHash, type Hash } from "../../base/crypto/hash.ts";
+import { messageOf } from "../../base/runtime/errors.ts";
 import type { Header } from "../../protocol/Header.ts";
 import type { CommitteeId, Height } from "../../protocol/scalars.ts";
-import { messageOf } from "../../runtime/errors.ts";
 import { SdkError } from "../errors.ts";
 import type { Eip1193Provider } from "../l1/l1Provider.ts";
 

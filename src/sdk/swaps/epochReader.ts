@@ -1,6 +1,6 @@
-import { keccakHash, type Hash } from "../../crypto/hash.ts";
-import { IndexTree } from "../../lightclient/indexTree.ts";
+import { keccakHash, type Hash } from "../../base/crypto/hash.ts";
 import * as HandoverIndex from "../../protocol/HandoverIndex.ts";
+import { IndexTree } from "../../protocol/lightclient/indexTree.ts";
 import { Height, NO_COMMITTEE, type CommitteeId } from "../../protocol/scalars.ts";
 import type { Client } from "../client.ts";
 import { committeeAfter } from "./contract.ts";

@@ -1,11 +1,11 @@
-import { keccakHash, type Hash } from "../../crypto/hash.ts";
-import type { Confirmation } from "../../lightclient/confirmation.ts";
-import type { IndexTree } from "../../lightclient/indexTree.ts";
-import * as L1Proofs from "../../lightclient/l1Proofs.ts";
+import { keccakHash, type Hash } from "../../base/crypto/hash.ts";
+import { assert } from "../../base/runtime/assert.ts";
 import * as HandoverIndex from "../../protocol/HandoverIndex.ts";
+import type { Confirmation } from "../../protocol/lightclient/confirmation.ts";
+import type { IndexTree } from "../../protocol/lightclient/indexTree.ts";
+import * as L1Proofs from "../../protocol/lightclient/l1Proofs.ts";
 import { Height } from "../../protocol/scalars.ts";
 import * as Transaction from "../../protocol/Transaction.ts";
-import { assert } from "../../runtime/assert.ts";
 import type { Client, Network } from "../client.ts";
 import type { CheckpointSource } from "../l1/checkpointSource.ts";
 import type { SwapEnd } from "./contract.ts";

@@ -1,9 +1,9 @@
 import { TypedDataEncoder, verifyTypedData, type TypedDataField } from "ethers";
 import * as z from "zod";
 
-import type { Hex } from "../../codec/hex.ts";
-import { hexText } from "../../codec/schemas.ts";
-import { toHash, type Hash } from "../../crypto/hash.ts";
+import type { Hex } from "../../base/codec/hex.ts";
+import { hexText } from "../../base/codec/schemas.ts";
+import { toHash, type Hash } from "../../base/crypto/hash.ts";
 import { Height } from "../../protocol/scalars.ts";
 import { addressOf, type Swap } from "./contract.ts";
 

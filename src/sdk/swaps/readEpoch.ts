@@ -1,5 +1,5 @@
+import { Notifier } from "../../base/runtime/notifier.ts";
 import type { Height } from "../../protocol/scalars.ts";
-import { Notifier } from "../../runtime/notifier.ts";
 import type { Client } from "../client.ts";
 import { EpochReader } from "./epochReader.ts";
 

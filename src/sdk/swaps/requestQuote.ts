@@ -1,11 +1,11 @@
 import * as z from "zod";
 
-import * as Views from "../../api/views.ts";
-import { toJson } from "../../codec/json.ts";
-import { urlBelow } from "../../http/httpAddress.ts";
-import { NoResponseError, sendRequest, type HttpResponse } from "../../http/request.ts";
-import { systemClock } from "../../runtime/clock.ts";
-import { messageOf } from "../../runtime/errors.ts";
+import { toJson } from "../../base/codec/json.ts";
+import { urlBelow } from "../../base/http/httpAddress.ts";
+import { NoResponseError, sendRequest, type HttpResponse } from "../../base/http/request.ts";
+import { systemClock } from "../../base/runtime/clock.ts";
+import { messageOf } from "../../base/runtime/errors.ts";
+import * as Views from "../../protocol/api/views.ts";
 import { EndpointsError, ProblemError } from "../errors.ts";
 import { addressOf, type Swap, type SwapChain } from "./contract.ts";
 import { parseSwap, quoteTypedData, type QuoteSide } from "./quote.ts";

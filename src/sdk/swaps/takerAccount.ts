@@ -1,8 +1,8 @@
 import { toQuantity, type Interface } from "ethers";
 
-import type { Hex } from "../../codec/hex.ts";
-import { toHash, type Hash } from "../../crypto/hash.ts";
-import { sleep, systemClock } from "../../runtime/clock.ts";
+import type { Hex } from "../../base/codec/hex.ts";
+import { toHash, type Hash } from "../../base/crypto/hash.ts";
+import { sleep, systemClock } from "../../base/runtime/clock.ts";
 import {
   describeRefusal,
   LEG_STATES,

@@ -1,6 +1,6 @@
-import type { Hex } from "../../codec/hex.ts";
+import type { Hex } from "../../base/codec/hex.ts";
+import { systemClock } from "../../base/runtime/clock.ts";
 import type { CommitteeId } from "../../protocol/scalars.ts";
-import { systemClock } from "../../runtime/clock.ts";
 import type { Client } from "../client.ts";
 import { withDeadline } from "../deadline.ts";
 import { TimeoutError } from "../errors.ts";

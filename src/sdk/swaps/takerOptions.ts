@@ -1,4 +1,4 @@
-import { sleep, systemClock } from "../../runtime/clock.ts";
+import { sleep, systemClock } from "../../base/runtime/clock.ts";
 import { withDeadline } from "../deadline.ts";
 
 export interface TakerOptions {

@@ -1,9 +1,9 @@
-import type { ProblemCode } from "../../api/problemKinds.ts";
-import type { Hash } from "../../crypto/hash.ts";
-import * as Confirmation from "../../lightclient/confirmation.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
+import { sleep, type Clock } from "../../base/runtime/clock.ts";
+import type { ProblemCode } from "../../protocol/api/problemKinds.ts";
+import * as Confirmation from "../../protocol/lightclient/confirmation.ts";
 import type { NamespaceId } from "../../protocol/scalars.ts";
 import * as Transaction from "../../protocol/Transaction.ts";
-import { sleep, type Clock } from "../../runtime/clock.ts";
 import { hasCode, isTransient, VerificationError } from "../errors.ts";
 import * as Endpoints from "../transport/endpoints.ts";
 import { withFreshAnchor, type ProofReader } from "../trust/finality.ts";

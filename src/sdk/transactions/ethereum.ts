@@ -1,6 +1,6 @@
 import { Transaction, type TransactionRequest } from "ethers";
 
-import { fromHex } from "../../codec/hex.ts";
+import { fromHex } from "../../base/codec/hex.ts";
 import { NamespaceId, U64_MAX } from "../../protocol/scalars.ts";
 import { SubmissionError } from "../errors.ts";
 

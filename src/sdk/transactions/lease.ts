@@ -1,10 +1,10 @@
 import { ed25519 } from "@noble/curves/ed25519.js";
 
-import { keccakHash, type Hash } from "../../crypto/hash.ts";
+import { keccakHash, type Hash } from "../../base/crypto/hash.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
+import { keepNewest } from "../../base/runtime/keepNewest.ts";
 import type { NamespaceId } from "../../protocol/scalars.ts";
 import * as Transaction from "../../protocol/Transaction.ts";
-import type { Clock } from "../../runtime/clock.ts";
-import { keepNewest } from "../../runtime/keepNewest.ts";
 
 /** A lease from L1, for submissions to its namespace. */
 export interface ClientLease {

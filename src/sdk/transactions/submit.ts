@@ -1,9 +1,9 @@
-import type { Hash } from "../../crypto/hash.ts";
-import type { Confirmation } from "../../lightclient/confirmation.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
+import { sleep, type Clock } from "../../base/runtime/clock.ts";
+import { backoffMs, type Backoff } from "../../base/runtime/retry.ts";
+import type { Confirmation } from "../../protocol/lightclient/confirmation.ts";
 import type { NamespaceId } from "../../protocol/scalars.ts";
 import * as Transaction from "../../protocol/Transaction.ts";
-import { sleep, type Clock } from "../../runtime/clock.ts";
-import { backoffMs, type Backoff } from "../../runtime/retry.ts";
 import { BusyError, hasCode, isBusy, isTransient, PendingError, ProblemError, VerificationError } from "../errors.ts";
 import * as Endpoints from "../transport/endpoints.ts";
 import { confirmation, requireConfirmed, unlessUnavailable, type Confirmer } from "./confirmation.ts";

@@ -1,4 +1,4 @@
-import type { CancelTimer, Clock } from "../../runtime/clock.ts";
+import type { CancelTimer, Clock } from "../../base/runtime/clock.ts";
 import { BusyError, hasCode, isBusy, type ProblemError } from "../errors.ts";
 
 /** The backoff if a busy endpoint does not request one. */

@@ -1,11 +1,11 @@
 import type * as z from "zod";
 
-import type { FinalizationQuery } from "../../api/history.ts";
-import { formatLeaseUse } from "../../api/scalars.ts";
-import * as Views from "../../api/views.ts";
-import * as Wire from "../../api/wire.ts";
-import type { Hash } from "../../crypto/hash.ts";
-import { urlBelow } from "../../http/httpAddress.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
+import { urlBelow } from "../../base/http/httpAddress.ts";
+import type { FinalizationQuery } from "../../protocol/api/history.ts";
+import { formatLeaseUse } from "../../protocol/api/scalars.ts";
+import * as Views from "../../protocol/api/views.ts";
+import * as Wire from "../../protocol/api/wire.ts";
 import type { CommitteeId, Epoch, Height, NamespaceId } from "../../protocol/scalars.ts";
 import type { LeaseUse } from "../../protocol/Transaction.ts";
 import type { Request } from "./transport.ts";

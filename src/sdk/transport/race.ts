@@ -1,5 +1,5 @@
-import type { CancelTimer, Clock } from "../../runtime/clock.ts";
-import { backoffMs, type Backoff } from "../../runtime/retry.ts";
+import type { CancelTimer, Clock } from "../../base/runtime/clock.ts";
+import { backoffMs, type Backoff } from "../../base/runtime/retry.ts";
 
 /** A request to one endpoint. */
 export interface Attempt {

@@ -1,10 +1,10 @@
 import * as z from "zod";
 
-import type { ProblemCode } from "../../api/problemKinds.ts";
-import * as Views from "../../api/views.ts";
-import { requestTo, urlBelow, withoutSecrets } from "../../http/httpAddress.ts";
-import { sleep, type Clock } from "../../runtime/clock.ts";
-import { messageOf, reasonOf } from "../../runtime/errors.ts";
+import { requestTo, urlBelow, withoutSecrets } from "../../base/http/httpAddress.ts";
+import { sleep, type Clock } from "../../base/runtime/clock.ts";
+import { messageOf, reasonOf } from "../../base/runtime/errors.ts";
+import type { ProblemCode } from "../../protocol/api/problemKinds.ts";
+import * as Views from "../../protocol/api/views.ts";
 import { EndpointsError, hasCode, isBusy, PendingError, ProblemError, SdkError, VerificationError } from "../errors.ts";
 import { race, type Attempt, type Failure, type Verdict } from "./race.ts";
 

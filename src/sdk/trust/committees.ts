@@ -1,8 +1,8 @@
+import { expectPresent } from "../../base/runtime/assert.ts";
+import { setNewest } from "../../base/runtime/keepNewest.ts";
 import type * as Committee from "../../protocol/Committee.ts";
 import * as Epochs from "../../protocol/Epochs.ts";
 import { FIRST_EPOCH, type CommitteeId, type Epoch } from "../../protocol/scalars.ts";
-import { expectPresent } from "../../runtime/assert.ts";
-import { setNewest } from "../../runtime/keepNewest.ts";
 import { InFlight } from "./inFlight.ts";
 
 /**

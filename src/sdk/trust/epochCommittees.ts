@@ -1,7 +1,7 @@
-import type { FinalizedHeader } from "../../lightclient/finalizedHeader.ts";
+import { keepNewest } from "../../base/runtime/keepNewest.ts";
 import * as Header from "../../protocol/Header.ts";
+import type { FinalizedHeader } from "../../protocol/lightclient/finalizedHeader.ts";
 import { Epoch } from "../../protocol/scalars.ts";
-import { keepNewest } from "../../runtime/keepNewest.ts";
 import { VerificationError } from "../errors.ts";
 import type { CommitteeSource, EpochCommittee } from "./committees.ts";
 import { InFlight } from "./inFlight.ts";

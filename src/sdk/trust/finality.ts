@@ -1,8 +1,8 @@
-import type { Anchor } from "../../api/views.ts";
-import type { Hash } from "../../crypto/hash.ts";
-import type { FinalizedHeader } from "../../lightclient/finalizedHeader.ts";
-import * as Proofs from "../../lightclient/proofs.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
+import type { Anchor } from "../../protocol/api/views.ts";
 import type * as Header from "../../protocol/Header.ts";
+import type { FinalizedHeader } from "../../protocol/lightclient/finalizedHeader.ts";
+import * as Proofs from "../../protocol/lightclient/proofs.ts";
 import { VerificationError, type VerificationFault } from "../errors.ts";
 import * as Endpoints from "../transport/endpoints.ts";
 import type { Transport } from "../transport/transport.ts";

@@ -1,4 +1,4 @@
-import { systemClock } from "../../runtime/clock.ts";
+import { systemClock } from "../../base/runtime/clock.ts";
 
 /** A pending call is shared for at most this long, because it may hang. */
 const SHARED_MS = 1_000;

@@ -1,9 +1,9 @@
-import type { Hash } from "../../../src/crypto/hash.ts";
-import type { Peer } from "../../../src/network/transport.ts";
+import type { Hash } from "../../../src/base/crypto/hash.ts";
+import { sleep, systemClock } from "../../../src/base/runtime/clock.ts";
+import type { Peer } from "../../../src/node/network/transport.ts";
 import type { BlockLimits } from "../../../src/protocol/ClusterConfig.ts";
 import type { Committee } from "../../../src/protocol/Committee.ts";
 import type { Domain } from "../../../src/protocol/Domain.ts";
-import { sleep, systemClock } from "../../../src/runtime/clock.ts";
 
 /** The addresses to attack, which belong to either the network or a sink. */
 export interface Aim {

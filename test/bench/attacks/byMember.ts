@@ -1,20 +1,20 @@
 import type * as z from "zod";
 
-import { createNativeBls } from "../../../src/crypto/blsNative.ts";
-import { epochSeed, leaderOf } from "../../../src/consensus/leader.ts";
-import { VIEWS_AHEAD_MAX } from "../../../src/consensus/state.ts";
-import { BLOCKS_MAX, HEADERS_MAX, PAYLOADS_MAX, type Question } from "../../../src/chain/question.ts";
-import { decode, encode, TRANSACTIONS_MAX, typeOf } from "../../../src/mesh/message.ts";
-import * as Views from "../../../src/api/views.ts";
-import { createTlsTransport } from "../../../src/network/tlsTransport.ts";
+import { createNativeBls } from "../../../src/base/crypto/blsNative.ts";
+import { expectPresent } from "../../../src/base/runtime/assert.ts";
+import { sleep, systemClock } from "../../../src/base/runtime/clock.ts";
+import { systemRandom } from "../../../src/base/runtime/random.ts";
+import { BLOCKS_MAX, HEADERS_MAX, PAYLOADS_MAX, type Question } from "../../../src/node/chain/question.ts";
+import { decode, encode, TRANSACTIONS_MAX, typeOf } from "../../../src/node/mesh/message.ts";
+import { createTlsTransport } from "../../../src/node/network/tlsTransport.ts";
+import * as Views from "../../../src/protocol/api/views.ts";
 import * as Committee from "../../../src/protocol/Committee.ts";
+import { epochSeed, leaderOf } from "../../../src/protocol/consensus/leader.ts";
+import { VIEWS_AHEAD_MAX } from "../../../src/protocol/consensus/state.ts";
 import * as Header from "../../../src/protocol/Header.ts";
 import { Height, NamespaceId, View } from "../../../src/protocol/scalars.ts";
 import * as Transaction from "../../../src/protocol/Transaction.ts";
 import * as Vote from "../../../src/protocol/Vote.ts";
-import { expectPresent } from "../../../src/runtime/assert.ts";
-import { sleep, systemClock } from "../../../src/runtime/clock.ts";
-import { systemRandom } from "../../../src/runtime/random.ts";
 import { steadily, type Attack, type Target } from "./attack.ts";
 
 /** A banned attacker reconnects as soon as the nodes allow it. */

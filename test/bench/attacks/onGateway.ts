@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { Agent, request } from "node:http";
 import { connect } from "node:net";
 
-import { sleep, systemClock } from "../../../src/runtime/clock.ts";
-import { systemRandom } from "../../../src/runtime/random.ts";
+import { sleep, systemClock } from "../../../src/base/runtime/clock.ts";
+import { systemRandom } from "../../../src/base/runtime/random.ts";
 import { gatewayPid } from "../../support/gatewayPid.ts";
 import { steadily, strangersAddress, type Attack } from "./attack.ts";
 

@@ -1,19 +1,19 @@
 import { connect, type Socket, type TcpNetConnectOpts } from "node:net";
 import { connect as connectTls, type ConnectionOptions } from "node:tls";
 
-import { concatBytes } from "../../../src/codec/hex.ts";
-import { hashBytes, keccakHash, type Hash } from "../../../src/crypto/hash.ts";
-import { encode, type Message } from "../../../src/mesh/message.ts";
-import { ED25519_SEED_BYTES } from "../../../src/crypto/ed25519.ts";
-import { createIdentity, type TransportIdentity } from "../../../src/network/certificate.ts";
-import { encodeFragmentHeader, encodeHello, PROTOCOL_VERSION } from "../../../src/network/frame.ts";
-import { parseAddress, type Endpoint } from "../../../src/network/networkField.ts";
+import { concatBytes } from "../../../src/base/codec/hex.ts";
+import { ED25519_SEED_BYTES } from "../../../src/base/crypto/ed25519.ts";
+import { hashBytes, keccakHash, type Hash } from "../../../src/base/crypto/hash.ts";
+import { expectPresent } from "../../../src/base/runtime/assert.ts";
+import { systemClock } from "../../../src/base/runtime/clock.ts";
+import { systemRandom } from "../../../src/base/runtime/random.ts";
+import { encode, type Message } from "../../../src/node/mesh/message.ts";
+import { createIdentity, type TransportIdentity } from "../../../src/node/network/certificate.ts";
+import { encodeFragmentHeader, encodeHello, PROTOCOL_VERSION } from "../../../src/node/network/frame.ts";
+import { parseAddress, type Endpoint } from "../../../src/node/network/networkField.ts";
 import * as Header from "../../../src/protocol/Header.ts";
 import { CommitteeId, Epoch, Height, View } from "../../../src/protocol/scalars.ts";
 import * as Vote from "../../../src/protocol/Vote.ts";
-import { expectPresent } from "../../../src/runtime/assert.ts";
-import { systemClock } from "../../../src/runtime/clock.ts";
-import { systemRandom } from "../../../src/runtime/random.ts";
 import { steadily, strangersAddress, type Attack, type Target } from "./attack.ts";
 
 /** How long a stranger keeps a connection open. */

@@ -1,11 +1,11 @@
 import { createServer } from "node:http";
 import { devNull } from "node:os";
 
-import { toHash } from "../../../src/crypto/hash.ts";
-import { ED25519_SEED_BYTES } from "../../../src/crypto/ed25519.ts";
-import { createTlsTransport } from "../../../src/network/tlsTransport.ts";
-import { toPeerId, type Peer } from "../../../src/network/transport.ts";
-import { systemRandom } from "../../../src/runtime/random.ts";
+import { ED25519_SEED_BYTES } from "../../../src/base/crypto/ed25519.ts";
+import { toHash } from "../../../src/base/crypto/hash.ts";
+import { systemRandom } from "../../../src/base/runtime/random.ts";
+import { createTlsTransport } from "../../../src/node/network/tlsTransport.ts";
+import { toPeerId, type Peer } from "../../../src/node/network/transport.ts";
 import { useIdleTimeOnly } from "../usage.ts";
 import type { Aim } from "./attack.ts";
 

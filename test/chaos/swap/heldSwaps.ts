@@ -1,11 +1,11 @@
-import { keccakHash } from "../../../src/crypto/hash.ts";
-import type { Market } from "../../../src/localnet/swaps/market.ts";
-import { finish, takerChain, type TakerChain } from "../../../src/localnet/swaps/trade.ts";
+import type { Market } from "../../../localnet/swaps/market.ts";
+import { finish, takerChain, type TakerChain } from "../../../localnet/swaps/trade.ts";
+import { keccakHash } from "../../../src/base/crypto/hash.ts";
+import { expectPresent } from "../../../src/base/runtime/assert.ts";
+import { sleep, systemClock } from "../../../src/base/runtime/clock.ts";
+import { systemRandom } from "../../../src/base/runtime/random.ts";
 import * as HandoverIndex from "../../../src/protocol/HandoverIndex.ts";
 import { Height } from "../../../src/protocol/scalars.ts";
-import { expectPresent } from "../../../src/runtime/assert.ts";
-import { sleep, systemClock } from "../../../src/runtime/clock.ts";
-import { systemRandom } from "../../../src/runtime/random.ts";
 import { addressOf, SWAPS_ABI, type Swap, type SwapLeg } from "../../../src/sdk/swaps/contract.ts";
 import { legState } from "../../../src/sdk/swaps/taker.ts";
 import { INCLUSION_MS } from "./outage.ts";

@@ -3,7 +3,7 @@ import { bls12_381 } from "@noble/curves/bls12-381.js";
 import { concat, dataSlice, getBytes, keccak256, toBeHex, toBigInt, toUtf8Bytes } from "ethers";
 
 /**
- * Ethereum's BLS scheme in L1's encodings. It shares no code with `src/crypto`. noble is the oracle that the tests of
+ * Ethereum's BLS scheme in L1's encodings. It shares no code with `src/base/crypto`. noble is the oracle that the tests of
  * `BLS.sol` compare with. All other tests only need valid signatures, which blst makes much faster.
  */
 

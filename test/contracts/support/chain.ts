@@ -2,7 +2,7 @@ import { network } from "hardhat";
 import type { NetworkConnection } from "hardhat/types/network";
 import { z } from "zod";
 
-import { L1_FORKS, type L1Fork } from "../../../src/localnet/options.ts";
+import { L1_FORKS, type L1Fork } from "../../../localnet/options.ts";
 
 /** The fork that the contract tests run under. */
 const L1_FORK = z.enum(L1_FORKS).default("osaka").parse(process.env["CREMA_TEST_L1_FORK"]);

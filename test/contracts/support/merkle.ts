@@ -1,6 +1,6 @@
 import { concat, keccak256 } from "ethers";
 
-/** RFC 9162 section 2.1 by its recursive definition, over keccak256: shares nothing with `src/crypto/merkle.ts`. */
+/** RFC 9162 section 2.1 by its recursive definition, over keccak256: shares nothing with `src/base/crypto/merkle.ts`. */
 
 export function leafOf(data: string): string {
   return keccak256(concat(["0x00", data]));

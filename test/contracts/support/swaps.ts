@@ -1,8 +1,8 @@
 import type { HardhatEthersSigner } from "@nomicfoundation/hardhat-ethers/types";
 import { concat, hexlify, keccak256, toUtf8Bytes, ZeroHash } from "ethers";
 
-import { toHash } from "../../../src/crypto/hash.ts";
-import { IndexTree } from "../../../src/lightclient/indexTree.ts";
+import { toHash } from "../../../src/base/crypto/hash.ts";
+import { IndexTree } from "../../../src/protocol/lightclient/indexTree.ts";
 import { Height } from "../../../src/protocol/scalars.ts";
 import type { Swaps } from "../../../types/ethers-contracts/index.js";
 import { advance, blockOn, worldWithCommittee, GENESIS, historyProof } from "./branch.ts";

@@ -5,7 +5,7 @@ import { keccak256, toUtf8Bytes, ZeroHash } from "ethers";
 import fc from "fast-check";
 import { before, describe, it } from "mocha";
 
-import { hashFromBytes } from "../../../src/crypto/hash.ts";
+import { hashFromBytes } from "../../../src/base/crypto/hash.ts";
 import * as Evidence from "../../../src/protocol/Evidence.ts";
 import * as Header from "../../../src/protocol/Header.ts";
 import * as Registration from "../../../src/protocol/Registration.ts";

@@ -5,10 +5,10 @@ import { join } from "node:path";
 
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
-import type { ResumeRefusal, ResumeRequest } from "../../../src/api/resume.ts";
 import { requestHealth, askForMembers, requestResumeSignature } from "../../../src/node/admin/adminClient.ts";
 import { AdminError, adminSocketPath } from "../../../src/node/admin/adminMessages.ts";
 import { ADMIN_BODY_BYTES_MAX, openAdminSocket } from "../../../src/node/admin/adminSocket.ts";
+import type { ResumeRefusal, ResumeRequest } from "../../../src/protocol/api/resume.ts";
 import { CommitteeId, Height } from "../../../src/protocol/scalars.ts";
 
 const problem = { code: "stale", message: "It is old.", remedy: "Wait.", isLasting: false };

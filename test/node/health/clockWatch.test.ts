@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
 
-import { ZERO_HASH } from "../../../src/crypto/hash.ts";
-import { peerIdFromKey } from "../../../src/network/transport.ts";
+import { ZERO_HASH } from "../../../src/base/crypto/hash.ts";
 import { ClockWatch, CONFIRM_MS, READING_MS } from "../../../src/node/health/clockWatch.ts";
+import { peerIdFromKey } from "../../../src/node/network/transport.ts";
 import { CommitteeId, Epoch, Height, ValidatorId, View } from "../../../src/protocol/scalars.ts";
 import { manualClock } from "../../support/manualClock.ts";
 

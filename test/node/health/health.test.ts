@@ -1,19 +1,19 @@
 import { describe, expect, it } from "vitest";
 
+import { ZERO_HASH } from "../../../src/base/crypto/hash.ts";
+import { silentLogger, type LogFields, type Logger } from "../../../src/base/runtime/logger.ts";
 import { describeHealth } from "../../../src/cli/node/health.ts";
-import { ZERO_HASH } from "../../../src/crypto/hash.ts";
-import { peerIdFromKey, type DisconnectReason } from "../../../src/network/transport.ts";
 import { STALE_MS } from "../../../src/node/health/chainFindings.ts";
 import { ABSENT_MS, SILENT_MS, watchHealth, type HealthPorts } from "../../../src/node/health/health.ts";
 import { CHANGES_MAX } from "../../../src/node/health/healthLog.ts";
 import { L1_SILENT_MS, L1_STALLED_MS } from "../../../src/node/health/l1Watch.ts";
 import type { Finding } from "../../../src/node/health/problems.ts";
 import { GAIN_MS } from "../../../src/node/health/progress.ts";
+import { peerIdFromKey, type DisconnectReason } from "../../../src/node/network/transport.ts";
+import type { NoSignature } from "../../../src/node/signer/signer.ts";
 import type { SourceState } from "../../../src/node/sources/sourceWatch.ts";
 import type { Committee } from "../../../src/protocol/Committee.ts";
 import { CommitteeId, Epoch, Height, ValidatorId, View } from "../../../src/protocol/scalars.ts";
-import { silentLogger, type LogFields, type Logger } from "../../../src/runtime/logger.ts";
-import type { NoSignature } from "../../../src/signer/signer.ts";
 import { manualClock } from "../../support/manualClock.ts";
 
 const OWN = { publicKey: new Uint8Array(96).fill(1), transportKey: new Uint8Array(32).fill(1) };

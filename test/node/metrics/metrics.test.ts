@@ -5,9 +5,8 @@ import { join } from "node:path";
 import { Registry } from "@prometheus-io/client";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
-import type { Output } from "../../../src/consensus/output.ts";
-import { ZERO_HASH } from "../../../src/crypto/hash.ts";
-import type { EngineObserver } from "../../../src/engine/environment.ts";
+import { ZERO_HASH } from "../../../src/base/crypto/hash.ts";
+import type { EngineObserver } from "../../../src/node/engine/environment.ts";
 import {
   createConsensusMetrics,
   CURRENT_MS,
@@ -16,11 +15,12 @@ import {
 } from "../../../src/node/metrics/consensusMetrics.ts";
 import { registerNodeMetrics } from "../../../src/node/metrics/nodeMetrics.ts";
 import { storeSize } from "../../../src/node/metrics/storeSize.ts";
+import type { Output } from "../../../src/protocol/consensus/output.ts";
 import * as Genesis from "../../../src/protocol/Genesis.ts";
 import { CommitteeId, Epoch, Height, ValidatorId, View } from "../../../src/protocol/scalars.ts";
 import type { Vote } from "../../../src/protocol/Vote.ts";
-import { config } from "../../engine/support/fourMembers.ts";
 import { manualClock } from "../../support/manualClock.ts";
+import { config } from "../engine/support/fourMembers.ts";
 
 const EPOCH = Epoch(1n);
 

@@ -16,25 +16,25 @@ import { dirname, join } from "node:path";
 
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
-import * as Keys from "../../../src/chain/chainKeys.ts";
-import { ChainStore } from "../../../src/chain/chainStore.ts";
-import { readPayload } from "../../../src/chain/payloadFiles.ts";
-import { toHex } from "../../../src/codec/hex.ts";
-import { createNativeBls } from "../../../src/crypto/blsNative.ts";
+import { toHex } from "../../../src/base/codec/hex.ts";
+import { createNativeBls } from "../../../src/base/crypto/blsNative.ts";
+import { silentLogger } from "../../../src/base/runtime/logger.ts";
+import { openDiskStore } from "../../../src/base/storage/diskStore.ts";
+import { checkLevelDb } from "../../../src/base/storage/levelDbCheck.ts";
+import { nodeFileSystem } from "../../../src/base/storage/nodeFileSystem.ts";
+import { SET_ASIDE_MAX } from "../../../src/base/storage/setAside.ts";
+import { put, StoreCorruptError, type Operation } from "../../../src/base/storage/store.ts";
+import { WriteAheadLog } from "../../../src/base/storage/writeAheadLog.ts";
+import * as Keys from "../../../src/node/chain/chainKeys.ts";
+import { ChainStore } from "../../../src/node/chain/chainStore.ts";
+import { readPayload } from "../../../src/node/chain/payloadFiles.ts";
 import { isDatabaseDamage, openChain, openJournal, setAside } from "../../../src/node/setup/openStorage.ts";
 import type * as Committee from "../../../src/protocol/Committee.ts";
 import * as Genesis from "../../../src/protocol/Genesis.ts";
 import { CommitteeId, Epoch, Height, ValidatorId } from "../../../src/protocol/scalars.ts";
-import { silentLogger } from "../../../src/runtime/logger.ts";
-import { openDiskStore } from "../../../src/storage/diskStore.ts";
-import { checkLevelDb } from "../../../src/storage/levelDbCheck.ts";
-import { nodeFileSystem } from "../../../src/storage/nodeFileSystem.ts";
-import { SET_ASIDE_MAX } from "../../../src/storage/setAside.ts";
-import { put, StoreCorruptError, type Operation } from "../../../src/storage/store.ts";
-import { WriteAheadLog } from "../../../src/storage/writeAheadLog.ts";
 import { writeLongChain } from "../../bench/longChain.ts";
-import { config, domain } from "../../engine/support/fourMembers.ts";
 import { seededRandom } from "../../support/seededRandom.ts";
+import { config, domain } from "../engine/support/fourMembers.ts";
 
 const directories: string[] = [];
 const BLOCKS = 60;

@@ -1,9 +1,10 @@
 import { describe, expect, it } from "vitest";
 
-import { fromHex, toHex } from "../../../src/codec/hex.ts";
-import { createNativeBls } from "../../../src/crypto/blsNative.ts";
-import { ed25519KeyOf } from "../../../src/crypto/ed25519.ts";
-import { keccakHash, toHash } from "../../../src/crypto/hash.ts";
+import { fromHex, toHex } from "../../../src/base/codec/hex.ts";
+import { createNativeBls } from "../../../src/base/crypto/blsNative.ts";
+import { ed25519KeyOf } from "../../../src/base/crypto/ed25519.ts";
+import { keccakHash, toHash } from "../../../src/base/crypto/hash.ts";
+import { silentLogger, type Logger } from "../../../src/base/runtime/logger.ts";
 import type { ValidatorEntry } from "../../../src/l1/follower/stakeTableFold.ts";
 import { watchRegistration } from "../../../src/node/health/registrationWatch.ts";
 import { networkDecoder } from "../../../src/node/setup/peerAddress.ts";
@@ -12,9 +13,8 @@ import {
   RegistrationFileError,
   signRegistration,
 } from "../../../src/node/setup/registration.ts";
+import type { TransportKey, ValidatorKeys } from "../../../src/node/signer/validatorKeys.ts";
 import { ValidatorId } from "../../../src/protocol/scalars.ts";
-import { silentLogger, type Logger } from "../../../src/runtime/logger.ts";
-import type { TransportKey, ValidatorKeys } from "../../../src/signer/validatorKeys.ts";
 
 const bls = await createNativeBls();
 const ADDRESS = "/dns4/v.example/tcp/7000";

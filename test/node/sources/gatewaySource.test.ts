@@ -3,19 +3,19 @@ import type { AddressInfo } from "node:net";
 
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
-import { encodeAnswer, type Question } from "../../../src/chain/question.ts";
-import { createApi, type Api } from "../../../src/gateway/http/server.ts";
-import { messageBytesMax } from "../../../src/mesh/message.ts";
+import { systemClock } from "../../../src/base/runtime/clock.ts";
+import { silentLogger } from "../../../src/base/runtime/logger.ts";
+import { encodeAnswer, type Question } from "../../../src/node/chain/question.ts";
+import { createApi, type Api } from "../../../src/node/gateway/http/server.ts";
+import { messageBytesMax } from "../../../src/node/mesh/message.ts";
 import { gatewaySource } from "../../../src/node/sources/gatewaySource.ts";
+import type { Source } from "../../../src/node/sync/fetcher.ts";
 import * as Payload from "../../../src/protocol/Payload.ts";
 import { Height, NamespaceId } from "../../../src/protocol/scalars.ts";
 import * as Transaction from "../../../src/protocol/Transaction.ts";
-import { systemClock } from "../../../src/runtime/clock.ts";
-import { silentLogger } from "../../../src/runtime/logger.ts";
-import type { Source } from "../../../src/sync/fetcher.ts";
-import { memoryNode, type MemoryNode } from "../../gateway/http/memoryNode.ts";
-import { gatewayOf, type GatewayOfNode } from "../../gateway/scriptedNode.ts";
 import { Chain, config, makeCommittee } from "../../support/chain.ts";
+import { memoryNode, type MemoryNode } from "../gateway/http/memoryNode.ts";
+import { gatewayOf, type GatewayOfNode } from "../gateway/scriptedNode.ts";
 
 const never = new AbortController().signal;
 const sourceAt = (url: string): Source => gatewaySource(url, config.limits, silentLogger);

@@ -3,10 +3,10 @@ import type { AddressInfo } from "node:net";
 
 import { describe, expect, it, onTestFinished } from "vitest";
 
-import { encodeAnswer } from "../../../src/chain/question.ts";
-import { ZERO_HASH } from "../../../src/crypto/hash.ts";
+import { ZERO_HASH } from "../../../src/base/crypto/hash.ts";
+import { silentLogger, type LogFields } from "../../../src/base/runtime/logger.ts";
+import { encodeAnswer } from "../../../src/node/chain/question.ts";
 import { SourceWatch } from "../../../src/node/sources/sourceWatch.ts";
-import { silentLogger, type LogFields } from "../../../src/runtime/logger.ts";
 import { config } from "../../support/chain.ts";
 import { manualClock } from "../../support/manualClock.ts";
 import { runCommand } from "../../support/runCommand.ts";

@@ -1,6 +1,9 @@
 import { describe, expect, it } from "vitest";
 
-import type { GatewayHost, GatewaySettings, NodeLink } from "../../../src/gateway/link.ts";
+import { expectPresent } from "../../../src/base/runtime/assert.ts";
+import { needsOperator } from "../../../src/base/runtime/exitCode.ts";
+import { silentLogger } from "../../../src/base/runtime/logger.ts";
+import type { GatewayHost, GatewaySettings, NodeLink } from "../../../src/node/gateway/link.ts";
 import type { Ending } from "../../../src/node/supervisor/gatewayChild.ts";
 import {
   FAILURES_MAX,
@@ -11,9 +14,6 @@ import {
   STABLE_MS,
 } from "../../../src/node/supervisor/gatewayProcess.ts";
 import { Height } from "../../../src/protocol/scalars.ts";
-import { expectPresent } from "../../../src/runtime/assert.ts";
-import { needsOperator } from "../../../src/runtime/exitCode.ts";
-import { silentLogger } from "../../../src/runtime/logger.ts";
 import { manualClock } from "../../support/manualClock.ts";
 
 const URL = "http://127.0.0.1:8080";

@@ -1,15 +1,15 @@
 import { Registry } from "@prometheus-io/client";
 import { afterEach, expect, it } from "vitest";
 
-import { LONG_POLL_MS } from "../../../src/gateway/link.ts";
+import { expectPresent } from "../../../src/base/runtime/assert.ts";
 import type { AppliedResume } from "../../../src/l1/follower/l1View.ts";
+import { LONG_POLL_MS } from "../../../src/node/gateway/link.ts";
 import { createNodeLink } from "../../../src/node/supervisor/nodeLink.ts";
 import * as Header from "../../../src/protocol/Header.ts";
 import { CommitteeId, Epoch, Height } from "../../../src/protocol/scalars.ts";
-import { expectPresent } from "../../../src/runtime/assert.ts";
-import { isolatedCore, stopAll } from "../../engine/support/isolatedCore.ts";
-import { chainOf, finalize } from "../../engine/support/signedChain.ts";
 import { manualClock } from "../../support/manualClock.ts";
+import { isolatedCore, stopAll } from "../engine/support/isolatedCore.ts";
+import { chainOf, finalize } from "../engine/support/signedChain.ts";
 
 afterEach(stopAll);
 

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { Backlog, BACKLOG_MAX } from "../../../src/opstack/bond/backlog.ts";
 import * as Entry from "../../../src/opstack/chain/entry.ts";
 import type { ReadStep } from "../../../src/opstack/chain/readChain.ts";
-import { cremaBlock } from "../../rollup/toyRollup.ts";
+import { cremaBlock } from "../../protocol/rollup/toyRollup.ts";
 import { blockAfter, l1Hash, settings } from "./chainBlocks.ts";
 
 const L1 = 5_000n;

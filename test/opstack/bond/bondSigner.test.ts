@@ -1,19 +1,19 @@
 import { afterEach, describe, expect, it } from "vitest";
 
-import type { Rpc } from "../../../src/http/rpcClient.ts";
+import type { Rpc } from "../../../src/base/http/rpcClient.ts";
+import { systemClock } from "../../../src/base/runtime/clock.ts";
+import { silentLogger } from "../../../src/base/runtime/logger.ts";
+import { systemRandom } from "../../../src/base/runtime/random.ts";
 import { sidecarBlocks } from "../../../src/opstack/bond/blockData.ts";
 import { BondSigner, COPIES_MAX, DATA_AGE_MAX, KeyInUseError } from "../../../src/opstack/bond/bondSigner.ts";
 import { createSigningRecord, openSigningRecord, type SigningRecord } from "../../../src/opstack/bond/signingRecord.ts";
 import type { BlockId } from "../../../src/opstack/chain/entry.ts";
 import { decode as decodeEntry } from "../../../src/opstack/chain/entry.ts";
 import type { Payload } from "../../../src/opstack/payload.ts";
-import * as Statement from "../../../src/rollup/Statement.ts";
-import * as WithSequencer from "../../../src/rollup/withSequencer.ts";
-import { systemClock } from "../../../src/runtime/clock.ts";
-import { silentLogger } from "../../../src/runtime/logger.ts";
-import { systemRandom } from "../../../src/runtime/random.ts";
-import { DOMAIN, SEQUENCER, sign, STRANGER } from "../../rollup/toyRollup.ts";
-import { SimulatedDisk } from "../../storage/simulatedFileSystem.ts";
+import * as Statement from "../../../src/protocol/rollup/Statement.ts";
+import * as WithSequencer from "../../../src/protocol/rollup/withSequencer.ts";
+import { SimulatedDisk } from "../../base/storage/simulatedFileSystem.ts";
+import { DOMAIN, SEQUENCER, sign, STRANGER } from "../../protocol/rollup/toyRollup.ts";
 import { seededRandom } from "../../support/seededRandom.ts";
 import { CHAIN } from "../chain/namespace.ts";
 import { blockAfter, l1Hash, settings } from "./chainBlocks.ts";

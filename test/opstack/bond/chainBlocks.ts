@@ -1,5 +1,5 @@
-import { toHex } from "../../../src/codec/hex.ts";
-import { hashBytes, keccakHash, type Hash } from "../../../src/crypto/hash.ts";
+import { toHex } from "../../../src/base/codec/hex.ts";
+import { hashBytes, keccakHash, type Hash } from "../../../src/base/crypto/hash.ts";
 import { hashOf } from "../../../src/opstack/blockHash.ts";
 import * as Entry from "../../../src/opstack/chain/entry.ts";
 import * as Settings from "../../../src/opstack/chain/settings.ts";

@@ -1,12 +1,12 @@
+import { Notifier } from "../../../src/base/runtime/notifier.ts";
 import * as Header from "../../../src/protocol/Header.ts";
+import type { CremaBlock } from "../../../src/protocol/rollup/input.ts";
 import { Height } from "../../../src/protocol/scalars.ts";
-import type { CremaBlock } from "../../../src/rollup/input.ts";
-import { Notifier } from "../../../src/runtime/notifier.ts";
 import type { NamespaceContent } from "../../../src/sdk/blocks/verifiedBlock.ts";
 import type { Client } from "../../../src/sdk/client.ts";
 import { EndpointsError } from "../../../src/sdk/errors.ts";
 import type { Submission } from "../../../src/sdk/transactions/submit.ts";
-import { cremaBlock } from "../../rollup/toyRollup.ts";
+import { cremaBlock } from "../../protocol/rollup/toyRollup.ts";
 
 /** An in-memory Crema namespace. Every submission is final in the next block. */
 export class MemoryCrema {

@@ -1,11 +1,11 @@
 import { describe, expect, it } from "vitest";
 
-import type { BlockId } from "../../../src/opstack/chain/entry.ts";
+import { WriteAheadLogFailedError } from "../../../src/base/storage/writeAheadLog.ts";
 import { createSigningRecord, openSigningRecord, type SigningRecord } from "../../../src/opstack/bond/signingRecord.ts";
+import type { BlockId } from "../../../src/opstack/chain/entry.ts";
 import { NamespaceId } from "../../../src/protocol/scalars.ts";
+import { PowerLoss, SimulatedDisk } from "../../base/storage/simulatedFileSystem.ts";
 import { seededRandom } from "../../support/seededRandom.ts";
-import { WriteAheadLogFailedError } from "../../../src/storage/writeAheadLog.ts";
-import { PowerLoss, SimulatedDisk } from "../../storage/simulatedFileSystem.ts";
 import { blockId } from "../chain/namespace.ts";
 
 const signatory = { address: `0x${"ab".repeat(20)}`, namespace: NamespaceId(901n) } as const;

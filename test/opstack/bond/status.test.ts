@@ -5,7 +5,7 @@ import { createMetrics } from "../../../src/opstack/bond/metrics.ts";
 import { describe as sentenceOf, isReady, measure } from "../../../src/opstack/bond/status.ts";
 import * as Entry from "../../../src/opstack/chain/entry.ts";
 import type { ReadStep } from "../../../src/opstack/chain/readChain.ts";
-import { cremaBlock } from "../../rollup/toyRollup.ts";
+import { cremaBlock } from "../../protocol/rollup/toyRollup.ts";
 import { blockAfter, l1Hash, settings } from "./chainBlocks.ts";
 
 const L1 = 5_000n;

@@ -8,7 +8,7 @@ import { CHECKPOINT_BLOCKS, CHECKPOINTS_MAX, Checkpoints } from "../../../src/op
 import type { ConfirmedChain } from "../../../src/opstack/chain/confirmedChain.ts";
 import * as Header from "../../../src/protocol/Header.ts";
 import { Height } from "../../../src/protocol/scalars.ts";
-import { header } from "../../mesh/everyMessage.ts";
+import { header } from "../../node/mesh/everyMessage.ts";
 import { blockId, CHAIN, GENESIS, keyOf, read, settingsEntry, settingsOf } from "./namespace.ts";
 
 const { state: first } = read([5n, settingsEntry(settingsOf([keyOf(1), keyOf(2)]))]);

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
 
-import { toHex } from "../../../src/codec/hex.ts";
-import * as Draft from "../../../src/opstack/chain/draft.ts";
+import { toHex } from "../../../src/base/codec/hex.ts";
 import { apply, begin } from "../../../src/opstack/chain/confirmedChain.ts";
+import * as Draft from "../../../src/opstack/chain/draft.ts";
 import { blockId, CHAIN, GENESIS, keyOf, OWNER, settingsOf } from "./namespace.ts";
 
 const keys = [keyOf(1), keyOf(2), keyOf(3)];

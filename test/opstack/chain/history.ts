@@ -1,5 +1,5 @@
-import { toHex } from "../../../src/codec/hex.ts";
-import type { Hash } from "../../../src/crypto/hash.ts";
+import { toHex } from "../../../src/base/codec/hex.ts";
+import type { Hash } from "../../../src/base/crypto/hash.ts";
 import {
   apply,
   begin,

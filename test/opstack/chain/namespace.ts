@@ -2,8 +2,8 @@ import { createPrivateKey, sign } from "node:crypto";
 
 import { ed25519 } from "@noble/curves/ed25519.js";
 
-import { toHex } from "../../../src/codec/hex.ts";
-import { keccakHash, type Hash } from "../../../src/crypto/hash.ts";
+import { toHex } from "../../../src/base/codec/hex.ts";
+import { keccakHash, type Hash } from "../../../src/base/crypto/hash.ts";
 import { apply, begin, type Chain, type ConfirmedChain } from "../../../src/opstack/chain/confirmedChain.ts";
 import * as Entry from "../../../src/opstack/chain/entry.ts";
 import * as Settings from "../../../src/opstack/chain/settings.ts";

@@ -4,7 +4,7 @@ import * as Settings from "../../../src/opstack/chain/settings.ts";
 import { survey } from "../../../src/opstack/chain/survey.ts";
 import { Height } from "../../../src/protocol/scalars.ts";
 import type { Client } from "../../../src/sdk/client.ts";
-import { header } from "../../mesh/everyMessage.ts";
+import { header } from "../../node/mesh/everyMessage.ts";
 import { blockEntry, blockId, CHAIN, GENESIS, keyOf, settingsEntry, settingsOf } from "./namespace.ts";
 
 const keys = [keyOf(1), keyOf(2), keyOf(3)];

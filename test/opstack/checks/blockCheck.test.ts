@@ -1,12 +1,12 @@
 import { describe, expect, it } from "vitest";
 
-import type { Hex } from "../../../src/codec/hex.ts";
-import { RpcRefusedError, RpcUnavailableError } from "../../../src/http/rpcClient.ts";
+import type { Hex } from "../../../src/base/codec/hex.ts";
+import { RpcRefusedError, RpcUnavailableError } from "../../../src/base/http/rpcClient.ts";
+import { systemClock } from "../../../src/base/runtime/clock.ts";
 import type { BlockCheck, Verdict } from "../../../src/opstack/checks/blockCheck.ts";
 import { createBlockCheck } from "../../../src/opstack/checks/createBlockCheck.ts";
 import { RETRY_MS, RECHECK_MS } from "../../../src/opstack/checks/l1Blocks.ts";
 import { parsePayload } from "../../../src/opstack/payload.ts";
-import { systemClock } from "../../../src/runtime/clock.ts";
 import { readRecording, type Change, type Envelope } from "./recorded.ts";
 
 /**

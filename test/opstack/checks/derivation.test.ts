@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 
-import { toHex } from "../../../src/codec/hex.ts";
-import { toHash } from "../../../src/crypto/hash.ts";
+import { toHex } from "../../../src/base/codec/hex.ts";
+import { toHash } from "../../../src/base/crypto/hash.ts";
 import { extraDataOf, configIn } from "../../../src/opstack/checks/extraData.ts";
 import { attributesIn, encodeAttributes } from "../../../src/opstack/checks/l1Attributes.ts";
 import { cancunBlobBaseFee, type L1Block } from "../../../src/opstack/checks/l1Blocks.ts";

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 
-import type { Hex } from "../../../src/codec/hex.ts";
-import type { Rpc } from "../../../src/http/rpcClient.ts";
+import type { Hex } from "../../../src/base/codec/hex.ts";
+import type { Rpc } from "../../../src/base/http/rpcClient.ts";
 
 /** A mutable payload in op-node's format. */
 export interface Envelope {

@@ -1,14 +1,14 @@
 import { Wallet } from "ethers";
 import { beforeEach, describe, expect, it } from "vitest";
 
-import { fromHex, type Hex } from "../../../src/codec/hex.ts";
+import { fromHex, type Hex } from "../../../src/base/codec/hex.ts";
+import { expectPresent } from "../../../src/base/runtime/assert.ts";
+import { silentLogger } from "../../../src/base/runtime/logger.ts";
 import { BlockBuilder, JOBS_MAX } from "../../../src/opstack/ordering/blockBuilder.ts";
 import { NamespaceWindow } from "../../../src/opstack/ordering/namespaceWindow.ts";
 import type { Candidate } from "../../../src/opstack/ordering/order.ts";
 import { readUserTransaction } from "../../../src/opstack/ordering/userTransaction.ts";
 import { parsePayload } from "../../../src/opstack/payload.ts";
-import { expectPresent } from "../../../src/runtime/assert.ts";
-import { silentLogger } from "../../../src/runtime/logger.ts";
 import { CHAIN_ID, NOW, signed, wallet } from "./candidates.ts";
 import { l1Attributes, OpGethDouble, PARENT, wanted } from "./opGeth.ts";
 

@@ -1,7 +1,7 @@
 import { Wallet, type TransactionRequest } from "ethers";
 
-import { fromHex, type Hex } from "../../../src/codec/hex.ts";
-import { keccakHash, toHash } from "../../../src/crypto/hash.ts";
+import { fromHex, type Hex } from "../../../src/base/codec/hex.ts";
+import { keccakHash, toHash } from "../../../src/base/crypto/hash.ts";
 import type { Candidate } from "../../../src/opstack/ordering/order.ts";
 import type { Terms } from "../../../src/opstack/ordering/terms.ts";
 

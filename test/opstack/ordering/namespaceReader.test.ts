@@ -2,14 +2,14 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 
 import { afterEach, beforeAll, describe, expect, it } from "vitest";
 
-import { fromHex } from "../../../src/codec/hex.ts";
-import type { RpcClient } from "../../../src/http/rpcClient.ts";
+import { fromHex } from "../../../src/base/codec/hex.ts";
+import type { RpcClient } from "../../../src/base/http/rpcClient.ts";
+import { systemClock, type Clock } from "../../../src/base/runtime/clock.ts";
+import { silentLogger } from "../../../src/base/runtime/logger.ts";
+import { aborted } from "../../../src/base/runtime/timeLimit.ts";
 import { NamespaceReader } from "../../../src/opstack/ordering/namespaceReader.ts";
 import { inOrder, type Account } from "../../../src/opstack/ordering/order.ts";
 import { Height, NamespaceId } from "../../../src/protocol/scalars.ts";
-import { systemClock, type Clock } from "../../../src/runtime/clock.ts";
-import { silentLogger } from "../../../src/runtime/logger.ts";
-import { aborted } from "../../../src/runtime/timeLimit.ts";
 import type { NamespaceContent } from "../../../src/sdk/blocks/verifiedBlock.ts";
 import type { Client } from "../../../src/sdk/client.ts";
 import { CHAIN_ID, NOW, signed, terms, wallet } from "./candidates.ts";

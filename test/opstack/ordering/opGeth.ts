@@ -1,9 +1,9 @@
 import { Transaction } from "ethers";
 
-import { fromHex, type Hex } from "../../../src/codec/hex.ts";
-import { Writer } from "../../../src/codec/writer.ts";
-import { keccakHash, toHash, type Hash } from "../../../src/crypto/hash.ts";
-import { RpcRefusedError, type RpcClient } from "../../../src/http/rpcClient.ts";
+import { fromHex, type Hex } from "../../../src/base/codec/hex.ts";
+import { Writer } from "../../../src/base/codec/writer.ts";
+import { keccakHash, toHash, type Hash } from "../../../src/base/crypto/hash.ts";
+import { RpcRefusedError, type RpcClient } from "../../../src/base/http/rpcClient.ts";
 import { attributesDeposit } from "../../../src/opstack/checks/deposits.ts";
 import { isDeposit } from "../../../src/opstack/checks/derivation.ts";
 import type { Account } from "../../../src/opstack/ordering/order.ts";

@@ -2,7 +2,7 @@ import { Transaction } from "ethers";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 
-import { concatBytes, fromHex, toHex } from "../../../src/codec/hex.ts";
+import { concatBytes, fromHex, toHex } from "../../../src/base/codec/hex.ts";
 import {
   BLOCK_BYTES_MAX,
   checkOrder,

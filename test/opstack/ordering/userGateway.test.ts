@@ -1,12 +1,12 @@
 import { beforeEach, describe, expect, it } from "vitest";
 
-import { fromHex, toHex } from "../../../src/codec/hex.ts";
-import { keccakHash } from "../../../src/crypto/hash.ts";
-import { RpcRefusedError, type RpcClient } from "../../../src/http/rpcClient.ts";
+import { fromHex, toHex } from "../../../src/base/codec/hex.ts";
+import { keccakHash } from "../../../src/base/crypto/hash.ts";
+import { RpcRefusedError, type RpcClient } from "../../../src/base/http/rpcClient.ts";
+import type { Clock } from "../../../src/base/runtime/clock.ts";
+import { silentLogger } from "../../../src/base/runtime/logger.ts";
 import { PENDING_POLL_MS, UserGateway } from "../../../src/opstack/ordering/userGateway.ts";
 import { readUserTransaction } from "../../../src/opstack/ordering/userTransaction.ts";
-import type { Clock } from "../../../src/runtime/clock.ts";
-import { silentLogger } from "../../../src/runtime/logger.ts";
 import type { Client } from "../../../src/sdk/client.ts";
 import { EndpointsError } from "../../../src/sdk/errors.ts";
 import { CHAIN_ID, GWEI, signed } from "./candidates.ts";

@@ -1,12 +1,12 @@
 import type { FastifyInstance } from "fastify";
 import { afterEach, describe, expect, it } from "vitest";
 
-import { engineToken, isAuthorized } from "../../../src/http/engineToken.ts";
-import { createRpc } from "../../../src/http/rpcClient.ts";
+import { engineToken, isAuthorized } from "../../../src/base/http/engineToken.ts";
+import { createRpc } from "../../../src/base/http/rpcClient.ts";
+import { silentLogger } from "../../../src/base/runtime/logger.ts";
 import { isPublic } from "../../../src/opstack/proxy/publicMethods.ts";
 import { createProxyServer, PUBLIC_LIMITS } from "../../../src/opstack/proxy/server.ts";
 import { CallError, type Handler } from "../../../src/opstack/rpcServer.ts";
-import { silentLogger } from "../../../src/runtime/logger.ts";
 
 const servers: FastifyInstance[] = [];
 afterEach(async () => {

@@ -1,7 +1,7 @@
 import { AbiCoder, concat, id, toBeHex, zeroPadValue } from "ethers";
 
-import type { ChainL1 } from "../../../src/localnet/opStack/chain.ts";
-import { L1_ADDRESSES } from "../../../src/localnet/opStack/genesis.ts";
+import type { ChainL1 } from "../../../localnet/opStack/chain.ts";
+import { L1_ADDRESSES } from "../../../localnet/opStack/genesis.ts";
 
 /** Logs its input: four topics, then the data. */
 const EMITTER = "0x6060356040356020355f35608036038060805f375fa400";

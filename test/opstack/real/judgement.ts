@@ -2,8 +2,8 @@ import { readFileSync } from "node:fs";
 
 import { z } from "zod";
 
-import { percentile } from "../../../src/localnet/chainWatch.ts";
-import type { ChainSet } from "../../../src/localnet/opStack/chain.ts";
+import { percentile } from "../../../localnet/chainWatch.ts";
+import type { ChainSet } from "../../../localnet/opStack/chain.ts";
 import { until } from "../../support/until.ts";
 import { type Stage } from "./world.ts";
 

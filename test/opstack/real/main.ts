@@ -1,10 +1,10 @@
 import { rmSync } from "node:fs";
 
-import { createLayout } from "../../../src/localnet/layout.ts";
-import { findBinaries } from "../../../src/localnet/opStack/binaries.ts";
-import type { Binaries } from "../../../src/localnet/options.ts";
-import { createProcesses } from "../../../src/localnet/processes.ts";
-import { whole } from "../../../src/program/options.ts";
+import { createLayout } from "../../../localnet/layout.ts";
+import { findBinaries } from "../../../localnet/opStack/binaries.ts";
+import type { Binaries } from "../../../localnet/options.ts";
+import { createProcesses } from "../../../localnet/processes.ts";
+import { whole } from "../../../src/base/program/options.ts";
 import { commandLine, list } from "../../support/commandLine.ts";
 import { runScenarios } from "./run.ts";
 import { SCENARIOS } from "./scenarios.ts";

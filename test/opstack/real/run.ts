@@ -1,7 +1,7 @@
-import type { Layout } from "../../../src/localnet/layout.ts";
-import type { Binaries } from "../../../src/localnet/options.ts";
-import type { Processes } from "../../../src/localnet/processes.ts";
-import { createProgress } from "../../../src/localnet/progress.ts";
+import type { Layout } from "../../../localnet/layout.ts";
+import type { Binaries } from "../../../localnet/options.ts";
+import type { Processes } from "../../../localnet/processes.ts";
+import { createProgress } from "../../../localnet/progress.ts";
 import { confirmationMs, judge, longestGapMs, steadyOf, type Result, type Span, type Steady } from "./judgement.ts";
 import { killActive, settled, type Scenario } from "./scenarios.ts";
 import { blocks, CHAIN_IDS, openStage, raiseWorld, type Stage } from "./world.ts";

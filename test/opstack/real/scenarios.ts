@@ -6,18 +6,18 @@ import { promisify } from "node:util";
 import { hexlify, parseEther, toQuantity, Wallet, type Wallet as Account } from "ethers";
 import { z } from "zod";
 
-import { writeSecret } from "../../../src/localnet/layout.ts";
-import type { ChainOptions, ChainSet } from "../../../src/localnet/opStack/chain.ts";
-import { toHex } from "../../../src/codec/hex.ts";
+import { writeSecret } from "../../../localnet/layout.ts";
+import type { ChainOptions, ChainSet } from "../../../localnet/opStack/chain.ts";
+import { toHex } from "../../../src/base/codec/hex.ts";
+import { systemRandom } from "../../../src/base/runtime/random.ts";
 import { NamespaceId } from "../../../src/protocol/scalars.ts";
-import { systemRandom } from "../../../src/runtime/random.ts";
 import { until } from "../../support/until.ts";
 import { createCable } from "./cable.ts";
 import { deposit } from "./deposits.ts";
 import { startEngine, type Lie } from "./engine.ts";
 import { steadyOf } from "./judgement.ts";
-import { checkBlocks, orderByCommittee } from "./ordering.ts";
 import { buildsWrongBlocks, forgesDeposit, hurries, refusesBlocks } from "./lies.ts";
+import { checkBlocks, orderByCommittee } from "./ordering.ts";
 import { blocks, type Stage } from "./world.ts";
 
 /** Marks the part of a scenario in which the fault is active. */

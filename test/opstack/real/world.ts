@@ -1,5 +1,8 @@
 import type { Wallet } from "ethers";
 
+import type { Layout } from "../../../localnet/layout.ts";
+import { SHORT_EPOCH_BLOCKS } from "../../../localnet/localCluster.ts";
+import { bringUp, type LocalNetwork } from "../../../localnet/network.ts";
 import {
   startChain,
   startChainL1,
@@ -7,17 +10,14 @@ import {
   type ChainOptions,
   type ChainSet,
   type OpStackChain,
-} from "../../../src/localnet/opStack/chain.ts";
-import { openReader, type Reader } from "../../../src/localnet/opStack/reader.ts";
-import type { CremaSide } from "../../../src/localnet/opStack/sidecar.ts";
-import { startTraffic, type Traffic } from "../../../src/localnet/opStack/traffic.ts";
-import type { Layout } from "../../../src/localnet/layout.ts";
-import { SHORT_EPOCH_BLOCKS } from "../../../src/localnet/localCluster.ts";
-import { bringUp, type LocalNetwork } from "../../../src/localnet/network.ts";
-import type { Binaries } from "../../../src/localnet/options.ts";
-import type { Processes } from "../../../src/localnet/processes.ts";
-import type { Progress } from "../../../src/localnet/progress.ts";
-import { toHash } from "../../../src/crypto/hash.ts";
+} from "../../../localnet/opStack/chain.ts";
+import { openReader, type Reader } from "../../../localnet/opStack/reader.ts";
+import type { CremaSide } from "../../../localnet/opStack/sidecar.ts";
+import { startTraffic, type Traffic } from "../../../localnet/opStack/traffic.ts";
+import type { Binaries } from "../../../localnet/options.ts";
+import type { Processes } from "../../../localnet/processes.ts";
+import type { Progress } from "../../../localnet/progress.ts";
+import { toHash } from "../../../src/base/crypto/hash.ts";
 import { begin } from "../../../src/opstack/chain/confirmedChain.ts";
 import { readChain } from "../../../src/opstack/chain/readChain.ts";
 import { Height, NamespaceId } from "../../../src/protocol/scalars.ts";

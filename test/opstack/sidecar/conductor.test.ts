@@ -2,10 +2,10 @@ import { readFileSync } from "node:fs";
 
 import { expect, test } from "vitest";
 
+import { silentLogger } from "../../../src/base/runtime/logger.ts";
 import { createConductor, type ConductorPorts } from "../../../src/opstack/sidecar/conductor.ts";
 import { createMetrics } from "../../../src/opstack/sidecar/metrics.ts";
 import { NotConfirmedError } from "../../../src/opstack/sidecar/sidecar.ts";
-import { silentLogger } from "../../../src/runtime/logger.ts";
 
 interface Recorded {
   readonly request: { readonly method: string; readonly params?: readonly unknown[] };

@@ -1,7 +1,10 @@
 import { expect, test } from "vitest";
 
-import { concatBytes } from "../../../src/codec/hex.ts";
-import { ZERO_HASH } from "../../../src/crypto/hash.ts";
+import { concatBytes } from "../../../src/base/codec/hex.ts";
+import { ZERO_HASH } from "../../../src/base/crypto/hash.ts";
+import { Problems } from "../../../src/base/program/problems.ts";
+import { expectPresent } from "../../../src/base/runtime/assert.ts";
+import { silentLogger } from "../../../src/base/runtime/logger.ts";
 import { begin } from "../../../src/opstack/chain/confirmedChain.ts";
 import type { BlockEntry } from "../../../src/opstack/chain/entry.ts";
 import { pack, type Payload } from "../../../src/opstack/payload.ts";
@@ -9,9 +12,6 @@ import { Confirmed } from "../../../src/opstack/sidecar/confirmed.ts";
 import { Feeder, HELD_BYTES_MAX } from "../../../src/opstack/sidecar/feeder.ts";
 import { Judge } from "../../../src/opstack/sidecar/judge.ts";
 import { createMetrics } from "../../../src/opstack/sidecar/metrics.ts";
-import { Problems } from "../../../src/program/problems.ts";
-import { expectPresent } from "../../../src/runtime/assert.ts";
-import { silentLogger } from "../../../src/runtime/logger.ts";
 import { payloadOf } from "../simulation/opNode.ts";
 import { World } from "../simulation/world.ts";
 

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 
+import { silentLogger } from "../../../src/base/runtime/logger.ts";
 import { Halt } from "../../../src/opstack/sidecar/halt.ts";
 import { createMetrics } from "../../../src/opstack/sidecar/metrics.ts";
-import { silentLogger } from "../../../src/runtime/logger.ts";
 
 test("CHAIN-3: a halt keeps its first reason", () => {
   const halt = new Halt(createMetrics(), silentLogger);

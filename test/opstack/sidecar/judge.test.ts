@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
 
+import { systemClock } from "../../../src/base/runtime/clock.ts";
 import type { BlockCheck } from "../../../src/opstack/checks/blockCheck.ts";
 import { parsePayload } from "../../../src/opstack/payload.ts";
 import { Judge, VERDICT_AGE_MS_MAX } from "../../../src/opstack/sidecar/judge.ts";
-import { systemClock } from "../../../src/runtime/clock.ts";
 import { ProcessClock, Scheduler } from "../../simulation/virtualTime.ts";
 import { readRecording } from "../checks/recorded.ts";
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 
-import { ZERO_HASH } from "../../../src/crypto/hash.ts";
+import { ZERO_HASH } from "../../../src/base/crypto/hash.ts";
 import { createOpNode } from "../../../src/opstack/sidecar/opNode.ts";
 
 test("op-node's heads are unknown while it restarts and reports zero hashes", async () => {

@@ -1,13 +1,13 @@
 import { expect, test, vi } from "vitest";
 
-import { toHex } from "../../../src/codec/hex.ts";
-import { signEd25519 } from "../../../src/crypto/ed25519.ts";
+import { toHex } from "../../../src/base/codec/hex.ts";
+import { signEd25519 } from "../../../src/base/crypto/ed25519.ts";
+import { expectPresent } from "../../../src/base/runtime/assert.ts";
+import { sleep } from "../../../src/base/runtime/clock.ts";
 import * as Entry from "../../../src/opstack/chain/entry.ts";
 import { pack, type Payload } from "../../../src/opstack/payload.ts";
 import type { Attestation } from "../../../src/opstack/sidecar/attestation.ts";
 import type { OfferResult } from "../../../src/opstack/sidecar/offers.ts";
-import { expectPresent } from "../../../src/runtime/assert.ts";
-import { sleep } from "../../../src/runtime/clock.ts";
 import { submitterOf } from "../../../src/sdk/transactions/lease.ts";
 import { campaignSize } from "../../support/campaignSize.ts";
 import { signLoosely } from "./looseSignature.ts";

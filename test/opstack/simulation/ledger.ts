@@ -1,12 +1,12 @@
-import { toHex } from "../../../src/codec/hex.ts";
-import { keccakHash } from "../../../src/crypto/hash.ts";
-import { localClusterConfig } from "../../../src/localnet/localCluster.ts";
+import { localClusterConfig } from "../../../localnet/localCluster.ts";
+import { toHex } from "../../../src/base/codec/hex.ts";
+import { keccakHash } from "../../../src/base/crypto/hash.ts";
+import type { Clock } from "../../../src/base/runtime/clock.ts";
+import { Notifier } from "../../../src/base/runtime/notifier.ts";
 import * as Genesis from "../../../src/protocol/Genesis.ts";
 import type { Header } from "../../../src/protocol/Header.ts";
 import * as HeaderModule from "../../../src/protocol/Header.ts";
 import { Height, type NamespaceId } from "../../../src/protocol/scalars.ts";
-import type { Clock } from "../../../src/runtime/clock.ts";
-import { Notifier } from "../../../src/runtime/notifier.ts";
 import type { FollowNamespaceOptions } from "../../../src/sdk/blocks/follow.ts";
 import type { NamespaceContent } from "../../../src/sdk/blocks/verifiedBlock.ts";
 import type { CallOptions } from "../../../src/sdk/deadline.ts";

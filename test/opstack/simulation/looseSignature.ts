@@ -1,8 +1,8 @@
 import { ed25519, ED25519_TORSION_SUBGROUP } from "@noble/curves/ed25519.js";
 import { sha512 } from "@noble/hashes/sha2.js";
 
-import { concatBytes, toHex } from "../../../src/codec/hex.ts";
-import { expectPresent } from "../../../src/runtime/assert.ts";
+import { concatBytes, toHex } from "../../../src/base/codec/hex.ts";
+import { expectPresent } from "../../../src/base/runtime/assert.ts";
 
 /**
  * A signature on which libraries disagree: those that multiply the equation by the cofactor accept it, the others do not (RFC 8032,

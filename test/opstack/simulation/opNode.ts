@@ -1,9 +1,9 @@
-import { toHex, type Hex } from "../../../src/codec/hex.ts";
-import { keccakHash, type Hash } from "../../../src/crypto/hash.ts";
+import { toHex, type Hex } from "../../../src/base/codec/hex.ts";
+import { keccakHash, type Hash } from "../../../src/base/crypto/hash.ts";
+import { expectPresent } from "../../../src/base/runtime/assert.ts";
+import { sleep, type Clock } from "../../../src/base/runtime/clock.ts";
 import { parsePayload, type Payload } from "../../../src/opstack/payload.ts";
 import type { OpNode, SyncStatus } from "../../../src/opstack/sidecar/opNode.ts";
-import { expectPresent } from "../../../src/runtime/assert.ts";
-import { sleep, type Clock } from "../../../src/runtime/clock.ts";
 
 /** A block's contents, apart from its position in the chain. */
 export interface Contents {

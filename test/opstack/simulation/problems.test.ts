@@ -1,10 +1,10 @@
 import { describe, expect, it, vi } from "vitest";
 
-import { ZERO_HASH } from "../../../src/crypto/hash.ts";
-import { RpcRefusedError } from "../../../src/http/rpcClient.ts";
+import { ZERO_HASH } from "../../../src/base/crypto/hash.ts";
+import { RpcRefusedError } from "../../../src/base/http/rpcClient.ts";
+import { expectPresent } from "../../../src/base/runtime/assert.ts";
 import type { Checkpoint } from "../../../src/opstack/chain/checkpoint.ts";
 import { Height } from "../../../src/protocol/scalars.ts";
-import { expectPresent } from "../../../src/runtime/assert.ts";
 import { ProblemError } from "../../../src/sdk/errors.ts";
 import { World, type NodeSet } from "./world.ts";
 

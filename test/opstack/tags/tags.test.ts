@@ -1,13 +1,13 @@
 import { describe, expect, it } from "vitest";
 
-import { toHash } from "../../../src/crypto/hash.ts";
+import { toHash } from "../../../src/base/crypto/hash.ts";
+import { Problems } from "../../../src/base/program/problems.ts";
+import type { Clock } from "../../../src/base/runtime/clock.ts";
+import { silentLogger } from "../../../src/base/runtime/logger.ts";
 import { CallError } from "../../../src/opstack/rpcServer.ts";
 import { withoutTags, type BlockTag } from "../../../src/opstack/tags/blockTags.ts";
 import { ConfirmedBlock } from "../../../src/opstack/tags/confirmedBlock.ts";
 import { createTagsHandler } from "../../../src/opstack/tags/tagsHandler.ts";
-import { Problems } from "../../../src/program/problems.ts";
-import type { Clock } from "../../../src/runtime/clock.ts";
-import { silentLogger } from "../../../src/runtime/logger.ts";
 
 const hash = toHash(`0x${"ab".repeat(32)}`);
 const signal = new AbortController().signal;

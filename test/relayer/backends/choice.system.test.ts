@@ -5,10 +5,10 @@ import { dirname, join } from "node:path";
 
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
-import { databaseFolder, openBackend } from "../../../relayer/backends/open.ts";
 import { FolderInUseError } from "../../../relayer/backends/folderLock.ts";
+import { databaseFolder, openBackend } from "../../../relayer/backends/open.ts";
 import { startPrivateRedis } from "../../../relayer/backends/privateRedis.ts";
-import { silentLogger, type Logger } from "../../../src/runtime/logger.ts";
+import { silentLogger, type Logger } from "../../../src/base/runtime/logger.ts";
 import { temporaryFolder, type TemporaryFolder } from "../../support/temporaryFolder.ts";
 import { provideDatabase, redisServerPath } from "../support/backends.ts";
 

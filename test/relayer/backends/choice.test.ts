@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { BackendError } from "../../../relayer/backends/backend.ts";
 import { openBackend } from "../../../relayer/backends/open.ts";
 import { findServer } from "../../../relayer/backends/privateRedis.ts";
-import { silentLogger } from "../../../src/runtime/logger.ts";
+import { silentLogger } from "../../../src/base/runtime/logger.ts";
 import { temporaryFolder, type TemporaryFolder } from "../../support/temporaryFolder.ts";
 
 describe("REDIS_URL, else a server on PATH, else PGlite", () => {

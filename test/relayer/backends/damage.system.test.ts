@@ -10,7 +10,7 @@ import { startPrivateRedis } from "../../../relayer/backends/privateRedis.ts";
 import { MAINTAIN_EVERY_MS, QueueDatabase } from "../../../relayer/backends/queueDatabase.ts";
 import { standalone, toIntent } from "../../../relayer/duties/drafts.ts";
 import { openQueue } from "../../../relayer/queue.ts";
-import { systemClock } from "../../../src/runtime/clock.ts";
+import { systemClock } from "../../../src/base/runtime/clock.ts";
 import { manualClock } from "../../support/manualClock.ts";
 import { temporaryFolder, type TemporaryFolder } from "../../support/temporaryFolder.ts";
 import { provideDatabase, redisServerPath } from "../support/backends.ts";

@@ -6,7 +6,7 @@ import { afterEach, expect, it } from "vitest";
 import { redisBackend } from "../../../relayer/backends/redis.ts";
 import { SENTINEL_TLS, tlsFor } from "../../../relayer/backends/redisTls.ts";
 import { parseSentinelUrl } from "../../../relayer/backends/redisUrl.ts";
-import { silentLogger } from "../../../src/runtime/logger.ts";
+import { silentLogger } from "../../../src/base/runtime/logger.ts";
 
 const closing: (() => unknown)[] = [];
 afterEach(() => {

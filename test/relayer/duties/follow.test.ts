@@ -10,11 +10,11 @@ import { findFreeze } from "../../../relayer/l1/postedFreeze.ts";
 import { dailyCost } from "../../../relayer/metrics/dailyCost.ts";
 import { HISTORY_MAX } from "../../../relayer/tx/outbox.ts";
 import type { SlotRecord } from "../../../relayer/tx/records.ts";
-import { ZERO_HASH } from "../../../src/crypto/hash.ts";
-import { PROOF_LENGTH_MAX } from "../../../src/crypto/merkle.ts";
+import { ZERO_HASH } from "../../../src/base/crypto/hash.ts";
+import { PROOF_LENGTH_MAX } from "../../../src/base/crypto/merkle.ts";
+import { silentLogger } from "../../../src/base/runtime/logger.ts";
 import { contractInterface } from "../../../src/l1/contracts.ts";
 import { CommitteeId, Height } from "../../../src/protocol/scalars.ts";
-import { silentLogger } from "../../../src/runtime/logger.ts";
 import { TestChain } from "../support/chain.ts";
 
 const DAY = 86_400;

@@ -4,10 +4,10 @@ import { isThirdSlashed } from "../../../relayer/duties/freeze.ts";
 import { needsFile } from "../../../relayer/duties/install.ts";
 import { DAY_BLOCKS, isOutage, type OutageInputs } from "../../../relayer/duties/outage.ts";
 import { isResumeDue } from "../../../relayer/duties/resume.ts";
-import { ZERO_HASH } from "../../../src/crypto/hash.ts";
+import { ZERO_HASH } from "../../../src/base/crypto/hash.ts";
+import { expectPresent } from "../../../src/base/runtime/assert.ts";
 import type { Committee } from "../../../src/protocol/Committee.ts";
 import { CommitteeId, Epoch, Height, ValidatorId } from "../../../src/protocol/scalars.ts";
-import { expectPresent } from "../../../src/runtime/assert.ts";
 import { saltOf, TestChain } from "../support/chain.ts";
 
 const DAY = 86_400n;

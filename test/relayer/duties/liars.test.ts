@@ -4,13 +4,13 @@ import type { Sources, State } from "../../../relayer/duties/duty.ts";
 import { createEvidence } from "../../../relayer/duties/evidence.ts";
 import { Installation } from "../../../relayer/duties/install.ts";
 import { createResume } from "../../../relayer/duties/resume.ts";
-import { nobleBls } from "../../../src/crypto/blsNoble.ts";
-import { ZERO_HASH } from "../../../src/crypto/hash.ts";
+import { nobleBls } from "../../../src/base/crypto/blsNoble.ts";
+import { ZERO_HASH } from "../../../src/base/crypto/hash.ts";
+import { silentLogger } from "../../../src/base/runtime/logger.ts";
 import { absentBitmap } from "../../../src/protocol/Committee.ts";
 import type { Evidence } from "../../../src/protocol/Evidence.ts";
 import { CommitteeId, Epoch, ValidatorId, View } from "../../../src/protocol/scalars.ts";
 import * as Vote from "../../../src/protocol/Vote.ts";
-import { silentLogger } from "../../../src/runtime/logger.ts";
 import { book } from "../../l1/fakeL1.ts";
 import { saltOf, TestChain } from "../support/chain.ts";
 

@@ -2,10 +2,10 @@ import { Transaction, Wallet } from "ethers";
 import fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 
-import { KeyError, SignerUnavailableError } from "../../../relayer/tx/signer.ts";
 import { kmsSigner, type KmsOptions } from "../../../relayer/keys/kmsSigner.ts";
-import { fromHex } from "../../../src/codec/hex.ts";
-import { parseDerSignature } from "../../../src/crypto/secp256k1.ts";
+import { KeyError, SignerUnavailableError } from "../../../relayer/tx/signer.ts";
+import { fromHex } from "../../../src/base/codec/hex.ts";
+import { parseDerSignature } from "../../../src/base/crypto/secp256k1.ts";
 import {
   CREDENTIALS,
   KEY_ID,

@@ -6,13 +6,13 @@ import { encryptKeystoreJsonSync, Transaction, Wallet } from "ethers";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { z } from "zod";
 
-import { KeyError, SignerUnavailableError } from "../../../relayer/tx/signer.ts";
-import { signerFromKey, signerFromKeystore } from "../../../relayer/keys/localSigner.ts";
-import { ANSWER_BYTES_MAX, web3Signer } from "../../../relayer/keys/web3Signer.ts";
 import { readRelayerConfig, warningsAbout } from "../../../relayer/config.ts";
 import type { CheckedSigner } from "../../../relayer/keys/checkedSigner.ts";
+import { signerFromKey, signerFromKeystore } from "../../../relayer/keys/localSigner.ts";
 import { openSigner, signerForRemote } from "../../../relayer/keys/openSigner.ts";
-import { systemClock } from "../../../src/runtime/clock.ts";
+import { ANSWER_BYTES_MAX, web3Signer } from "../../../relayer/keys/web3Signer.ts";
+import { KeyError, SignerUnavailableError } from "../../../relayer/tx/signer.ts";
+import { systemClock } from "../../../src/base/runtime/clock.ts";
 import { temporaryFolder, type TemporaryFolder } from "../../support/temporaryFolder.ts";
 import { UNSIGNED } from "../support/unsigned.ts";
 

@@ -4,8 +4,8 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { WebSocketServer, type WebSocket } from "ws";
 
 import { HINT_GAP_MS, watchHeads, type HeadHints } from "../../../relayer/l1/headHints.ts";
-import { systemClock } from "../../../src/runtime/clock.ts";
-import { silentLogger, type Logger } from "../../../src/runtime/logger.ts";
+import { systemClock } from "../../../src/base/runtime/clock.ts";
+import { silentLogger, type Logger } from "../../../src/base/runtime/logger.ts";
 import { startAnvil } from "../../support/anvil.ts";
 import { manualClock } from "../../support/manualClock.ts";
 import { until } from "../../support/until.ts";

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
 import { TxChain } from "../../../relayer/l1/txChain.ts";
-import { toHash } from "../../../src/crypto/hash.ts";
+import { toHash } from "../../../src/base/crypto/hash.ts";
 import { isL1Unavailable } from "../../../src/l1/rpc/l1Errors.ts";
 import { connectTo, FakeL1, type Behaviour, type Reply } from "../../l1/fakeL1.ts";
 

@@ -1,11 +1,11 @@
 import { cpSync, existsSync, renameSync, rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
+import type { BackendKind, QueueBackend } from "../../../relayer/backends/backend.ts";
 import { databaseFolder, openBackend } from "../../../relayer/backends/open.ts";
 import { pgliteBackend } from "../../../relayer/backends/pglite.ts";
-import type { BackendKind, QueueBackend } from "../../../relayer/backends/backend.ts";
 import { findServer } from "../../../relayer/backends/privateRedis.ts";
-import { silentLogger } from "../../../src/runtime/logger.ts";
+import { silentLogger } from "../../../src/base/runtime/logger.ts";
 import { temporaryFolder } from "../../support/temporaryFolder.ts";
 import { startRedisServer } from "./redisServer.ts";
 

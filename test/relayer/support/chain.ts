@@ -1,20 +1,20 @@
 import type * as z from "zod";
 import { numberToBytesBE } from "@noble/curves/utils.js";
 
-import { toHex, type Hex } from "../../../src/codec/hex.ts";
-import { GROUP_ORDER, secretScalar } from "../../../src/crypto/bls.ts";
-import { hashBytes, hashFromBytes, keccakHash, ZERO_HASH, type Hash } from "../../../src/crypto/hash.ts";
-import * as Merkle from "../../../src/crypto/merkle.ts";
-import type * as Wire from "../../../src/api/wire.ts";
-import type { FinalizedHeader } from "../../../src/lightclient/finalizedHeader.ts";
+import { toHex, type Hex } from "../../../src/base/codec/hex.ts";
+import { GROUP_ORDER, secretScalar } from "../../../src/base/crypto/bls.ts";
+import { hashBytes, hashFromBytes, keccakHash, ZERO_HASH, type Hash } from "../../../src/base/crypto/hash.ts";
+import * as Merkle from "../../../src/base/crypto/merkle.ts";
+import { expectPresent } from "../../../src/base/runtime/assert.ts";
+import type * as Wire from "../../../src/protocol/api/wire.ts";
 import * as Committee from "../../../src/protocol/Committee.ts";
 import type { Domain } from "../../../src/protocol/Domain.ts";
 import * as Epochs from "../../../src/protocol/Epochs.ts";
 import * as Header from "../../../src/protocol/Header.ts";
 import * as History from "../../../src/protocol/History.ts";
-import { CommitteeId, Epoch, Height, View } from "../../../src/protocol/scalars.ts";
+import type { FinalizedHeader } from "../../../src/protocol/lightclient/finalizedHeader.ts";
 import * as Resume from "../../../src/protocol/Resume.ts";
-import { expectPresent } from "../../../src/runtime/assert.ts";
+import { CommitteeId, Epoch, Height, View } from "../../../src/protocol/scalars.ts";
 import * as Vote from "../../../src/protocol/Vote.ts";
 import { nativeBls } from "../../support/nativeBls.ts";
 

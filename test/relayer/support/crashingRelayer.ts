@@ -10,11 +10,11 @@ import { readRelayerConfig } from "../../../relayer/config.ts";
 import { openSigner } from "../../../relayer/keys/openSigner.ts";
 import { createMetrics } from "../../../relayer/metrics/metrics.ts";
 import { Relayer } from "../../../relayer/relayer.ts";
-import { decodeRecord, type OutboxRecord } from "../../../relayer/tx/records.ts";
 import type { LevelStore } from "../../../relayer/tx/levelStore.ts";
-import { systemClock } from "../../../src/runtime/clock.ts";
-import { jsonLogger } from "../../../src/runtime/logger.ts";
-import { systemRandom } from "../../../src/runtime/random.ts";
+import { decodeRecord, type OutboxRecord } from "../../../relayer/tx/records.ts";
+import { systemClock } from "../../../src/base/runtime/clock.ts";
+import { jsonLogger } from "../../../src/base/runtime/logger.ts";
+import { systemRandom } from "../../../src/base/runtime/random.ts";
 import { withOverrides } from "./withOverrides.ts";
 
 export type Order = { readonly kind: "crash"; readonly point: string } | { readonly kind: "count transactions" };

@@ -1,6 +1,6 @@
 import { appendFileSync, mkdirSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 
-import { silentLogger, type Logger } from "../../../src/runtime/logger.ts";
+import { silentLogger, type Logger } from "../../../src/base/runtime/logger.ts";
 
 /** What a power cut, a bad disk or a careless copy can do to a file. */
 export const DAMAGE = {

@@ -1,7 +1,7 @@
 import { readRelayerConfig } from "../../../relayer/config.ts";
 import { startRelayers, type Running } from "../../../relayer/run.ts";
-import { expectPresent } from "../../../src/runtime/assert.ts";
-import type { LogFields, Logger } from "../../../src/runtime/logger.ts";
+import { expectPresent } from "../../../src/base/runtime/assert.ts";
+import type { LogFields, Logger } from "../../../src/base/runtime/logger.ts";
 import { prepareEnvironment, type RelayerSettings } from "./relayerSettings.ts";
 import { RunningRelayer, type LogLine } from "./runningRelayer.ts";
 

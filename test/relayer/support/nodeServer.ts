@@ -2,10 +2,10 @@ import { createServer, type Server } from "node:http";
 
 import * as z from "zod";
 
-import type { Hash } from "../../../src/crypto/hash.ts";
-import type { FinalizedHeader } from "../../../src/lightclient/finalizedHeader.ts";
-import * as Wire from "../../../src/api/wire.ts";
-import * as Views from "../../../src/api/views.ts";
+import type { Hash } from "../../../src/base/crypto/hash.ts";
+import * as Views from "../../../src/protocol/api/views.ts";
+import * as Wire from "../../../src/protocol/api/wire.ts";
+import type { FinalizedHeader } from "../../../src/protocol/lightclient/finalizedHeader.ts";
 
 /** The data that the fake node serves. */
 export interface NodeContent {

@@ -2,7 +2,7 @@
 import { openLevelStore } from "../../../relayer/tx/levelStore.ts";
 import { Outbox } from "../../../relayer/tx/outbox.ts";
 import { newIntentRecord, newSlot } from "../../../relayer/tx/transitions.ts";
-import { keccakHash } from "../../../src/crypto/hash.ts";
+import { keccakHash } from "../../../src/base/crypto/hash.ts";
 
 const store = await openLevelStore(process.argv[2] ?? "");
 const outbox = await Outbox.open([store]);

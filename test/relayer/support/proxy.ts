@@ -2,7 +2,7 @@ import { createServer, type Server, type ServerResponse } from "node:http";
 
 import { z } from "zod";
 
-import type { Random } from "../../../src/runtime/random.ts";
+import type { Random } from "../../../src/base/runtime/random.ts";
 
 const requestSchema = z.looseObject({ id: z.unknown(), method: z.string(), params: z.array(z.unknown()).optional() });
 

@@ -4,7 +4,7 @@ import { connect, createServer, type AddressInfo } from "node:net";
 import { join } from "node:path";
 
 import { Redis, type RedisOptions } from "ioredis";
-import { freePorts } from "../../../src/localnet/ports.ts";
+import { freePorts } from "../../../localnet/ports.ts";
 import { until } from "../../support/until.ts";
 
 export interface RedisServer {

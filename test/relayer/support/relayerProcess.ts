@@ -5,8 +5,8 @@ import { fileURLToPath } from "node:url";
 
 import * as z from "zod";
 
-import { expectPresent } from "../../../src/runtime/assert.ts";
-import { Notifier } from "../../../src/runtime/notifier.ts";
+import { expectPresent } from "../../../src/base/runtime/assert.ts";
+import { Notifier } from "../../../src/base/runtime/notifier.ts";
 import { prepareEnvironment, type RelayerSettings } from "./relayerSettings.ts";
 import { RunningRelayer, type LogLine } from "./runningRelayer.ts";
 

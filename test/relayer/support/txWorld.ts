@@ -11,10 +11,10 @@ import { openLevelStore, type LevelStore } from "../../../relayer/tx/levelStore.
 import { Outbox } from "../../../relayer/tx/outbox.ts";
 import type { Signer } from "../../../relayer/tx/signer.ts";
 import { TxManager, type TxLimits, type TxObserver } from "../../../relayer/tx/txManager.ts";
-import { quantity } from "../../../src/codec/schemas.ts";
+import { quantity } from "../../../src/base/codec/schemas.ts";
+import { systemClock } from "../../../src/base/runtime/clock.ts";
+import { silentLogger } from "../../../src/base/runtime/logger.ts";
 import { createL1Client } from "../../../src/l1/rpc/l1Client.ts";
-import { systemClock } from "../../../src/runtime/clock.ts";
-import { silentLogger } from "../../../src/runtime/logger.ts";
 import { CHAIN_ID, startAnvil, type Anvil } from "../../support/anvil.ts";
 import { manualClock, type ManualClock } from "../../support/manualClock.ts";
 import { temporaryFolder } from "../../support/temporaryFolder.ts";

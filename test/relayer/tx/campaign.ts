@@ -6,10 +6,10 @@ import { localLock } from "../../../relayer/tx/keyLock.ts";
 import { Outbox, type OutboxStore } from "../../../relayer/tx/outbox.ts";
 import type { Signer, UnsignedTransaction } from "../../../relayer/tx/signer.ts";
 import { TxManager, type RevertClass, type TxLimits, type TxObserver } from "../../../relayer/tx/txManager.ts";
-import { silentLogger } from "../../../src/runtime/logger.ts";
-import type { Random } from "../../../src/runtime/random.ts";
-import { seededRandom } from "../../support/seededRandom.ts";
+import { silentLogger } from "../../../src/base/runtime/logger.ts";
+import type { Random } from "../../../src/base/runtime/random.ts";
 import { manualClock, type ManualClock } from "../../support/manualClock.ts";
+import { seededRandom } from "../../support/seededRandom.ts";
 import { CALM, ERRORS, ETHER, ModelL1, type Fate, type Conditions } from "./modelL1.ts";
 
 const GWEI = 1_000_000_000n;

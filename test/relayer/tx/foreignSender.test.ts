@@ -2,8 +2,8 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 
 import { refuseForeignSender } from "../../../relayer/tx/foreignSender.ts";
 import { KeyInUseError } from "../../../relayer/tx/levelStore.ts";
-import { systemClock } from "../../../src/runtime/clock.ts";
-import { silentLogger, type Logger } from "../../../src/runtime/logger.ts";
+import { systemClock } from "../../../src/base/runtime/clock.ts";
+import { silentLogger, type Logger } from "../../../src/base/runtime/logger.ts";
 import type { Anvil } from "../../support/anvil.ts";
 import { until } from "../../support/until.ts";
 import { createTxWorld, startTxL1, TARGET, type TxWorld } from "../support/txWorld.ts";

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { hasLastFailed } from "../../../relayer/tx/intentStatus.ts";
 import type { SlotRecord } from "../../../relayer/tx/records.ts";
 import { newIntentRecord, newSlot } from "../../../relayer/tx/transitions.ts";
-import { keccakHash, type Hash } from "../../../src/crypto/hash.ts";
+import { keccakHash, type Hash } from "../../../src/base/crypto/hash.ts";
 
 const hashOf = (name: string): Hash => keccakHash(new TextEncoder().encode(name));
 const call = { label: "advance-1", group: "client", rank: 1n, priority: 5, to: "0x00", data: "0x" };

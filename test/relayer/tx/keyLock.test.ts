@@ -4,12 +4,12 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { FenceLostError, takeRedisLock, type RedisLock } from "../../../relayer/tx/keyLock.ts";
 import { encodeRecord, recordKey } from "../../../relayer/tx/records.ts";
 import { newSlot } from "../../../relayer/tx/transitions.ts";
-import { ZERO_HASH } from "../../../src/crypto/hash.ts";
-import { silentLogger } from "../../../src/runtime/logger.ts";
+import { ZERO_HASH } from "../../../src/base/crypto/hash.ts";
+import { silentLogger } from "../../../src/base/runtime/logger.ts";
+import { manualClock } from "../../support/manualClock.ts";
 import { temporaryFolder } from "../../support/temporaryFolder.ts";
 import { until } from "../../support/until.ts";
 import { presentBackends, redisServerPath } from "../support/backends.ts";
-import { manualClock } from "../../support/manualClock.ts";
 import { startRedisServer, type RedisServer } from "../support/redisServer.ts";
 
 const FEES = { maxFeePerGas: 1n, maxPriorityFeePerGas: 1n };

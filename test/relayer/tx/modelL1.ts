@@ -5,8 +5,8 @@ import type { Simulation } from "../../../relayer/tx/chain.ts";
 import type { Market } from "../../../relayer/tx/feePolicy.ts";
 import type { Mined } from "../../../relayer/tx/records.ts";
 import type { ChainStatus } from "../../../relayer/tx/sendState.ts";
-import { keccakHash, toHash, type Hash } from "../../../src/crypto/hash.ts";
-import type { Random } from "../../../src/runtime/random.ts";
+import { keccakHash, toHash, type Hash } from "../../../src/base/crypto/hash.ts";
+import type { Random } from "../../../src/base/runtime/random.ts";
 
 const GWEI = 1_000_000_000n;
 export const ETHER = 10n ** 18n;

@@ -3,6 +3,7 @@ import { fileURLToPath } from "node:url";
 
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
+import { plannedIntents } from "../../../relayer/tx/intentStatus.ts";
 import { KeyInUseError, openLevelStore } from "../../../relayer/tx/levelStore.ts";
 import {
   HISTORY_MAX,
@@ -14,10 +15,9 @@ import {
   type OutboxStore,
 } from "../../../relayer/tx/outbox.ts";
 import { MINED_MAX, prunable } from "../../../relayer/tx/prune.ts";
-import { plannedIntents } from "../../../relayer/tx/intentStatus.ts";
 import type { IntentRecord, SlotRecord } from "../../../relayer/tx/records.ts";
 import { newIntentRecord, newSlot } from "../../../relayer/tx/transitions.ts";
-import { keccakHash, type Hash } from "../../../src/crypto/hash.ts";
+import { keccakHash, type Hash } from "../../../src/base/crypto/hash.ts";
 import { temporaryFolder, type TemporaryFolder } from "../../support/temporaryFolder.ts";
 
 const hashOf = (name: string): Hash => keccakHash(new TextEncoder().encode(name));

@@ -10,7 +10,7 @@ import {
   type ChainView,
   type Replacement,
 } from "../../../relayer/tx/sendState.ts";
-import { keccakHash, type Hash } from "../../../src/crypto/hash.ts";
+import { keccakHash, type Hash } from "../../../src/base/crypto/hash.ts";
 
 const hashOf = (name: string): Hash => keccakHash(new TextEncoder().encode(name));
 const TIMES: SendTimes = { bumpAfterMs: 48_000, rebroadcastAfterMs: 25_000, lostAfterBlocks: 3, lostAfterMs: 60_000 };

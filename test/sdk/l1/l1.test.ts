@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
-import { toHash } from "../../../src/crypto/hash.ts";
-import { createApi, type Api } from "../../../src/gateway/http/server.ts";
+import { toHash } from "../../../src/base/crypto/hash.ts";
+import { expectPresent } from "../../../src/base/runtime/assert.ts";
+import { systemClock } from "../../../src/base/runtime/clock.ts";
+import { silentLogger } from "../../../src/base/runtime/logger.ts";
+import { createApi, type Api } from "../../../src/node/gateway/http/server.ts";
 import type * as Committee from "../../../src/protocol/Committee.ts";
 import * as Header from "../../../src/protocol/Header.ts";
-import { expectPresent } from "../../../src/runtime/assert.ts";
-import { systemClock } from "../../../src/runtime/clock.ts";
-import { silentLogger } from "../../../src/runtime/logger.ts";
 import {
   CommitteeId,
   createClient,
@@ -21,8 +21,8 @@ import {
 } from "../../../src/sdk/index.ts";
 import type { AskCommittee } from "../../../src/sdk/trust/committees.ts";
 import { deployRemote, note, viewL1 } from "../../contracts/support/remote.ts";
-import { memoryNode, type MemoryNode } from "../../gateway/http/memoryNode.ts";
-import { certificateOnL1, deployContracts, revertOf, type Contracts } from "../../lightclient/contracts.ts";
+import { memoryNode, type MemoryNode } from "../../node/gateway/http/memoryNode.ts";
+import { certificateOnL1, deployContracts, revertOf, type Contracts } from "../../protocol/lightclient/contracts.ts";
 import { bls, Chain, config, EPOCH_LENGTH } from "../../support/chain.ts";
 
 /** Tests that the real contracts accept the proofs that the SDK builds from a node's HTTP interface. */

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
-import { hashBytes } from "../../../src/crypto/hash.ts";
-import * as Merkle from "../../../src/crypto/merkle.ts";
-import * as Checkpoint from "../../../src/lightclient/checkpoint.ts";
+import { hashBytes } from "../../../src/base/crypto/hash.ts";
+import * as Merkle from "../../../src/base/crypto/merkle.ts";
 import * as Header from "../../../src/protocol/Header.ts";
+import * as Checkpoint from "../../../src/protocol/lightclient/checkpoint.ts";
 import {
   Height,
   NamespaceId,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 
+import { aborted } from "../../../src/base/runtime/timeLimit.ts";
 import { Height } from "../../../src/protocol/scalars.ts";
-import { aborted } from "../../../src/runtime/timeLimit.ts";
 import type { NamespaceContent } from "../../../src/sdk/blocks/verifiedBlock.ts";
 import type { Client } from "../../../src/sdk/client.ts";
 import type { EpochReader } from "../../../src/sdk/swaps/epochReader.ts";

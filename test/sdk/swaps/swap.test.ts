@@ -1,20 +1,20 @@
 import { Wallet } from "ethers";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 
-import { keccakHash } from "../../../src/crypto/hash.ts";
-import { createApi, type Api } from "../../../src/gateway/http/server.ts";
-import { RpcRefusedError, type RpcClient } from "../../../src/http/rpcClient.ts";
-import { IndexTree } from "../../../src/lightclient/indexTree.ts";
+import { keccakHash } from "../../../src/base/crypto/hash.ts";
+import { RpcRefusedError, type RpcClient } from "../../../src/base/http/rpcClient.ts";
+import { expectPresent } from "../../../src/base/runtime/assert.ts";
+import { systemClock } from "../../../src/base/runtime/clock.ts";
+import { silentLogger } from "../../../src/base/runtime/logger.ts";
+import { systemRandom } from "../../../src/base/runtime/random.ts";
 import { openEscrowChain, type EscrowChain } from "../../../src/marketMaker/escrowChain.ts";
 import { MarketMaker } from "../../../src/marketMaker/marketMaker.ts";
 import { SwapRecords } from "../../../src/marketMaker/records.ts";
 import { createTakerServer } from "../../../src/marketMaker/server.ts";
+import { createApi, type Api } from "../../../src/node/gateway/http/server.ts";
 import * as HandoverIndex from "../../../src/protocol/HandoverIndex.ts";
+import { IndexTree } from "../../../src/protocol/lightclient/indexTree.ts";
 import * as Transaction from "../../../src/protocol/Transaction.ts";
-import { expectPresent } from "../../../src/runtime/assert.ts";
-import { systemClock } from "../../../src/runtime/clock.ts";
-import { silentLogger } from "../../../src/runtime/logger.ts";
-import { systemRandom } from "../../../src/runtime/random.ts";
 import {
   confirmedTransaction,
   createClient,
@@ -33,14 +33,14 @@ import {
   type SwapChain,
 } from "../../../src/sdk/index.ts";
 import { addressOf, withGasMargin } from "../../../src/sdk/swaps/contract.ts";
+import type { Swaps } from "../../../types/ethers-contracts/index.js";
 import { deployOtherChain } from "../../contracts/support/otherChain.ts";
 import { accountsOf, TOKENS } from "../../contracts/support/world.ts";
-import { memoryNode, type MemoryNode } from "../../gateway/http/memoryNode.ts";
-import { certificateOnL1, deployContracts, type Contracts } from "../../lightclient/contracts.ts";
-import * as Toy from "../../rollup/toyRollup.ts";
+import { memoryNode, type MemoryNode } from "../../node/gateway/http/memoryNode.ts";
+import { certificateOnL1, deployContracts, type Contracts } from "../../protocol/lightclient/contracts.ts";
+import * as Toy from "../../protocol/rollup/toyRollup.ts";
 import { bls, Chain, config, EPOCH_LENGTH, GENESIS_MS } from "../../support/chain.ts";
 import { createMemoryStore } from "../../support/memoryStore.ts";
-import type { Swaps } from "../../../types/ethers-contracts/index.js";
 import { clock, network as local, TRUST_SECONDS } from "../cluster.ts";
 
 /** These tests run the real escrow, light client and SDK on hand-built Crema blocks. */

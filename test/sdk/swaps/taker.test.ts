@@ -1,7 +1,7 @@
 import { toBeHex } from "ethers";
 import { afterEach, describe, expect, it, vi } from "vitest";
 
-import { ZERO_HASH } from "../../../src/crypto/hash.ts";
+import { ZERO_HASH } from "../../../src/base/crypto/hash.ts";
 import { MARKET_MAKER_FIELDS } from "../../../src/marketMaker/config.ts";
 import { endFrom } from "../../../src/marketMaker/quotes.ts";
 import { Height } from "../../../src/protocol/scalars.ts";

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 
-import { ZERO_HASH } from "../../../src/crypto/hash.ts";
-import { routes, STREAM_PATH } from "../../../src/gateway/http/routes/table.ts";
+import { ZERO_HASH } from "../../../src/base/crypto/hash.ts";
+import { routes, STREAM_PATH } from "../../../src/node/gateway/http/routes/table.ts";
 import { CommitteeId, Epoch, Height, NamespaceId } from "../../../src/protocol/scalars.ts";
 import * as Endpoints from "../../../src/sdk/transport/endpoints.ts";
 

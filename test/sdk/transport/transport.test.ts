@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 
-import { systemClock } from "../../../src/runtime/clock.ts";
+import { systemClock } from "../../../src/base/runtime/clock.ts";
 import { defaultClientLimits } from "../../../src/sdk/client.ts";
 import * as Endpoints from "../../../src/sdk/transport/endpoints.ts";
 import { createTransport } from "../../../src/sdk/transport/transport.ts";

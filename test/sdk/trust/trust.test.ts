@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
-import { keccakHash } from "../../../src/crypto/hash.ts";
-import type { FinalizedHeader } from "../../../src/lightclient/finalizedHeader.ts";
+import { keccakHash } from "../../../src/base/crypto/hash.ts";
 import * as Certificate from "../../../src/protocol/Certificate.ts";
 import * as Header from "../../../src/protocol/Header.ts";
+import type { FinalizedHeader } from "../../../src/protocol/lightclient/finalizedHeader.ts";
 import { CommitteeId, Epoch, Height, View } from "../../../src/protocol/scalars.ts";
 import * as Vote from "../../../src/protocol/Vote.ts";
 import { VerificationError } from "../../../src/sdk/errors.ts";

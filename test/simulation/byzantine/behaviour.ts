@@ -1,5 +1,5 @@
-import { decode, encode, type Message } from "../../../src/mesh/message.ts";
-import type { PeerId, Transport } from "../../../src/network/transport.ts";
+import { decode, encode, type Message } from "../../../src/node/mesh/message.ts";
+import type { PeerId, Transport } from "../../../src/node/network/transport.ts";
 import * as Vote from "../../../src/protocol/Vote.ts";
 import type { AdversaryTools } from "../world.ts";
 

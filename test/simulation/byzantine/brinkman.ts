@@ -1,4 +1,4 @@
-import { decode } from "../../../src/mesh/message.ts";
+import { decode } from "../../../src/node/mesh/message.ts";
 import { isInSecondHalf, type Behaviour } from "./behaviour.ts";
 
 const LATE = new Set(["vote", "proposal", "certificate"]);

@@ -1,4 +1,4 @@
-import { keccakHash } from "../../../src/crypto/hash.ts";
+import { keccakHash } from "../../../src/base/crypto/hash.ts";
 import type * as Vote from "../../../src/protocol/Vote.ts";
 import { isInSecondHalf, intercept, signAnything, type Behaviour } from "./behaviour.ts";
 

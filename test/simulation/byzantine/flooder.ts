@@ -1,6 +1,6 @@
-import { keccakHash } from "../../../src/crypto/hash.ts";
-import { PAYLOADS_MAX, type Question } from "../../../src/chain/question.ts";
-import type { Message } from "../../../src/mesh/message.ts";
+import { keccakHash } from "../../../src/base/crypto/hash.ts";
+import { PAYLOADS_MAX, type Question } from "../../../src/node/chain/question.ts";
+import type { Message } from "../../../src/node/mesh/message.ts";
 import { Height, NamespaceId, View } from "../../../src/protocol/scalars.ts";
 import * as Transaction from "../../../src/protocol/Transaction.ts";
 import * as Vote from "../../../src/protocol/Vote.ts";

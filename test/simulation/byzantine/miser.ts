@@ -1,4 +1,4 @@
-import { peerIdFromKey, type PeerId } from "../../../src/network/transport.ts";
+import { peerIdFromKey, type PeerId } from "../../../src/node/network/transport.ts";
 import type { AdversaryTools } from "../world.ts";
 import { intercept, type Behaviour } from "./behaviour.ts";
 

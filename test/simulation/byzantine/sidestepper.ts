@@ -1,6 +1,6 @@
-import { epochSeed, leaderOf } from "../../../src/consensus/leader.ts";
-import { decode, encode, type ProposalMessage } from "../../../src/mesh/message.ts";
+import { decode, encode, type ProposalMessage } from "../../../src/node/mesh/message.ts";
 import * as Committee from "../../../src/protocol/Committee.ts";
+import { epochSeed, leaderOf } from "../../../src/protocol/consensus/leader.ts";
 import * as Header from "../../../src/protocol/Header.ts";
 import { View } from "../../../src/protocol/scalars.ts";
 import * as Vote from "../../../src/protocol/Vote.ts";

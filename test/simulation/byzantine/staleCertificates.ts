@@ -1,4 +1,4 @@
-import type { Message } from "../../../src/mesh/message.ts";
+import type { Message } from "../../../src/node/mesh/message.ts";
 import { Height } from "../../../src/protocol/scalars.ts";
 import { intercept, type Behaviour } from "./behaviour.ts";
 

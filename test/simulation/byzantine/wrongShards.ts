@@ -1,5 +1,5 @@
-import type { ShardSet } from "../../../src/dispersal/dispersal.ts";
-import { keccakHash } from "../../../src/crypto/hash.ts";
+import { keccakHash } from "../../../src/base/crypto/hash.ts";
+import type { ShardSet } from "../../../src/protocol/dispersal/dispersal.ts";
 import * as Header from "../../../src/protocol/Header.ts";
 import * as Vote from "../../../src/protocol/Vote.ts";
 import { intercept, signAnything, type Behaviour } from "./behaviour.ts";

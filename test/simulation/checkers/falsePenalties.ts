@@ -1,5 +1,5 @@
+import type { PeerId } from "../../../src/node/network/transport.ts";
 import type { Complaint } from "../network.ts";
-import type { PeerId } from "../../../src/network/transport.ts";
 import type { Violation } from "./violation.ts";
 
 /** An honest node never penalizes another honest node, whatever the network does to its messages. */

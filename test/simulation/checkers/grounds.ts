@@ -1,4 +1,4 @@
-import type { Hash } from "../../../src/crypto/hash.ts";
+import type { Hash } from "../../../src/base/crypto/hash.ts";
 import type { Committee } from "../../../src/protocol/Committee.ts";
 import type { Header } from "../../../src/protocol/Header.ts";
 import { EMPTY_NAMESPACES } from "../../../src/protocol/NamespaceTable.ts";

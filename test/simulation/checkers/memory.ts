@@ -1,7 +1,7 @@
-import { ASKED_MAX, BYTES_PER_PEER_MAX } from "../../../src/mesh/mesh.ts";
 import { EARLY_PER_PEER_MAX } from "../../../src/node/core/earlyMessages.ts";
+import { ASKED_MAX, BYTES_PER_PEER_MAX } from "../../../src/node/mesh/mesh.ts";
+import { RESTORED_MAX } from "../../../src/node/sync/payloads.ts";
 import { LISTED_MAX } from "../../../src/protocol/HandoverIndex.ts";
-import { RESTORED_MAX } from "../../../src/sync/payloads.ts";
 import type { Violation } from "./violation.ts";
 
 /** The upper bound for each entry in `Core.sizes`. */

@@ -1,0 +1,38 @@
+import { sendRequest, type HttpResponse } from "../src/base/http/request.ts";
+import { sleep, systemClock, type Clock } from "../src/base/runtime/clock.ts";
+import { describeExit, ProcessError, type Watched } from "./processes.ts";
+
+/** Long enough for a machine that starts a whole network at once. */
+export const READY_TIMEOUT_MS = 60_000;
+const POLL_MS = 100;
+const PROBE_TIMEOUT_MS = 1_000;
+const RESPONSE_BYTES_MAX = 1024 * 1024;
+
+/**
+ * Waits until `isReady` holds for a process that has just started. A probe that rejects counts as not ready. If the process
+ * exits first, throws with the end of its log.
+ */
+export async function untilReady(
+  started: Watched,
+  isReady: () => Promise<boolean>,
+  clock: Clock = systemClock,
+): Promise<void> {
+  const deadlineMs = clock.monotonicMs() + READY_TIMEOUT_MS;
+  while (clock.monotonicMs() < deadlineMs) {
+    if (started.exit() !== undefined) throw new ProcessError(describeExit(started));
+    if (await isReady().catch(() => false)) return;
+    await sleep(clock, POLL_MS);
+  }
+  const { name, logFile } = started.spec;
+  throw new ProcessError(`${name} was not ready within ${READY_TIMEOUT_MS / 1_000} s; see ${logFile}`);
+}
+
+/** Sends a GET request to one of the network's processes. */
+export function get(url: string, timeoutMs = PROBE_TIMEOUT_MS): Promise<HttpResponse> {
+  return sendRequest({ url, timeoutMs, responseBytesMax: RESPONSE_BYTES_MAX });
+}
+
+/** A probe for `untilReady` that holds once `url` responds with success. */
+export function respondsAt(url: string): () => Promise<boolean> {
+  return async () => (await get(url)).isOk;
+}

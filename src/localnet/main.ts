@@ -1,4 +1,0 @@
-import { runProgram } from "../program/runProgram.ts";
-import { createLocalnetCommand, LOCALNET_FAILURES } from "./program.ts";
-
-await runProgram(createLocalnetCommand(), LOCALNET_FAILURES);

@@ -1,0 +1,177 @@
+import type { Hash } from "../../../base/crypto/hash.ts";
+import type { CancelTimer, Clock } from "../../../base/runtime/clock.ts";
+import type { L1View } from "../../../l1/follower/l1View.ts";
+import type { ClusterConfig } from "../../../protocol/ClusterConfig.ts";
+import type { Build, Finalized } from "../../../protocol/consensus/output.ts";
+import type { State } from "../../../protocol/consensus/state.ts";
+import * as Epochs from "../../../protocol/Epochs.ts";
+import * as HandoverIndex from "../../../protocol/HandoverIndex.ts";
+import * as Header from "../../../protocol/Header.ts";
+import * as Payload from "../../../protocol/Payload.ts";
+import type { View } from "../../../protocol/scalars.ts";
+import * as Transaction from "../../../protocol/Transaction.ts";
+import type { LeaseBook } from "../../mempool/leases.ts";
+import type { HashedTransaction, Mempool } from "../../mempool/mempool.ts";
+import { keysOf, type OpenedPayload } from "../../mempool/openPayload.ts";
+import type { BlockBudget } from "../blockBudget.ts";
+import type { Driver } from "../driver.ts";
+import type { Indexer } from "../indexer.ts";
+import type { Members } from "../members.ts";
+import type { PayloadKeeper } from "../payloads.ts";
+import { buildBlock, chooseTransactions } from "./buildBlock.ts";
+
+/** LOAD-3: the minimum interval between blocks, unless the next block is full. */
+export const BLOCK_INTERVAL_MS = 50;
+/** A block is full if it has used this share of the budget. */
+const FULL_SHARE = 0.8;
+
+interface Proposed {
+  readonly block: Hash;
+  readonly view: View;
+  readonly builtAtMs: number;
+  readonly isFull: boolean;
+  /** Whether the block contains a transaction larger than the budget. */
+  readonly isOversized: boolean;
+}
+
+export interface BuilderPorts {
+  readonly clock: Clock;
+  readonly l1: L1View;
+  readonly config: ClusterConfig;
+  readonly members: Members;
+  readonly mempool: Mempool;
+  readonly leases: LeaseBook;
+  readonly budget: BlockBudget;
+  readonly payloads: PayloadKeeper;
+  readonly driver: Pick<Driver, "state" | "feed">;
+  /** Whether this node knows the transactions of all final blocks. */
+  readonly knowsAllPayloads: () => boolean;
+  readonly indexer: Pick<Indexer, "indexOn">;
+}
+
+/** Builds this node's blocks. If no transactions arrive within `emptyBlockDelayMs`, it builds an empty block. */
+export class Builder {
+  readonly #ports: BuilderPorts;
+  /** This node's newest block, until its view is over. */
+  #proposed: Proposed | undefined;
+  #cancels: readonly CancelTimer[] = [];
+  #attempt: ((isLast: boolean) => boolean) | undefined;
+  #nextFromMs = -Infinity;
+
+  constructor(ports: BuilderPorts) {
+    this.#ports = ports;
+  }
+
+  /** Called when any leader has proposed a block. */
+  proposed(): void {
+    this.#nextFromMs = this.#ports.clock.monotonicMs() + BLOCK_INTERVAL_MS;
+  }
+
+  build(output: Build): void {
+    const { clock, config } = this.#ports;
+    this.close();
+    this.#attempt = (isLast) => this.#tryBuild(output, isLast);
+    this.#cancels = [
+      clock.setTimer(this.#nextFromMs - clock.monotonicMs(), () => {
+        this.#nextFromMs = -Infinity;
+        this.wake();
+      }),
+      clock.setTimer(config.emptyBlockDelayMs, () => {
+        const attempt = this.#attempt;
+        this.close();
+        attempt?.(true);
+      }),
+    ];
+    this.wake();
+  }
+
+  /** Called when there may be new transactions. */
+  wake(): void {
+    if (this.#attempt?.(false) === true) this.close();
+  }
+
+  /** LOAD-1: adjusts the budget once a view that this node led is over. */
+  finalized({ headers, certificate }: Finalized): void {
+    const own = this.#proposed;
+    if (own === undefined || certificate.vote.view < own.view) return;
+    this.#proposed = undefined;
+    // The latency of an oversized block is not representative.
+    if (own.isOversized) return;
+    const isFinal = headers.some((header) => Header.hash(header) === own.block);
+    const { budget, clock } = this.#ports;
+    if (isFinal) budget.finalized(clock.monotonicMs() - own.builtAtMs, own.isFull);
+    else if (own.isFull) budget.failed();
+  }
+
+  /** Returns false to try again later. `isLast` means that this is the last attempt. */
+  #tryBuild(output: Build, isLast: boolean): boolean {
+    const { clock, config, leases, mempool, budget, members, payloads, driver } = this.#ports;
+    const { epoch, view, parent } = output;
+    const { state } = this.#ports.driver;
+    if (state.epoch !== epoch || state.view !== view) return true;
+    const isEarly = clock.monotonicMs() < this.#nextFromMs && mempool.bytes < FULL_SHARE * budget.bytes;
+    if (isEarly && !isLast) return false;
+    const above = this.#ports.knowsAllPayloads() ? blocksAbove(state, payloads, parent) : undefined;
+    const excluded = above && new Set(above.flatMap(({ opened }) => [...keysOf(opened)]));
+    const nowMs = BigInt(clock.wallMs());
+    const notFinal = (above ?? []).map(({ header, opened }) => ({ ...header, leased: opened.leased }));
+    const allowances = { nowMs, bytes: leases.allowances(nowMs, notFinal) };
+    const isHandover = Epochs.isLast(parent.height + 1n, BigInt(config.epochLength));
+    const transactions = chooseTransactions(this.#ports, budget, excluded, allowances);
+    if (transactions.length === 0 && !isLast) return false;
+    const index = isHandover ? this.#index(parent, transactions) : [];
+    if (index === undefined && !isLast) return false;
+    const built = index && buildBlock(this.#ports, members, output, [...transactions, ...index]);
+    if (built === undefined) {
+      driver.feed({ type: "build-failed", epoch, view });
+      return true;
+    }
+    this.#proposed = {
+      block: Header.hash(built.header),
+      view,
+      builtAtMs: clock.monotonicMs(),
+      isFull: built.opened.bytes.length >= FULL_SHARE * budget.bytes,
+      isOversized: transactions.some(({ envelope }) => envelope.length > budget.bytes),
+    };
+    budget.built(built.opened.bytes.length);
+    this.proposed();
+    payloads.keepBuilt(built.header, view, built.dispersal, built.opened);
+    driver.feed({ type: "built", epoch, view, header: built.header });
+    return true;
+  }
+
+  #index(parent: Header.Header, transactions: readonly HashedTransaction[]): readonly HashedTransaction[] | undefined {
+    const index = this.#ports.indexer.indexOn(parent, HandoverIndex.listed(Payload.fromTransactions(transactions)));
+    return index && [{ ...index, hash: Transaction.hash(index) }];
+  }
+
+  close(): void {
+    for (const cancel of this.#cancels) cancel();
+    this.#cancels = [];
+    this.#attempt = undefined;
+  }
+}
+
+interface OpenedBlock {
+  readonly header: Header.Header;
+  readonly opened: OpenedPayload;
+}
+
+/** Returns the unfinalized blocks up to `parent`, oldest first, or undefined if a payload is missing. */
+function blocksAbove(
+  { anchor, blocks }: State,
+  payloads: PayloadKeeper,
+  parent: Header.Header,
+): readonly OpenedBlock[] | undefined {
+  const found: OpenedBlock[] = [];
+  let header = parent;
+  while (header.height > anchor.header.height) {
+    const opened = payloads.opened(Header.hash(header));
+    if (opened === undefined) return undefined;
+    found.unshift({ header, opened });
+    const next = blocks.get(header.parent)?.header;
+    if (next === undefined) break;
+    header = next;
+  }
+  return found;
+}

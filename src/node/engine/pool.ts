@@ -1,0 +1,26 @@
+import * as Genesis from "../../protocol/Genesis.ts";
+import { Bandwidth } from "../mempool/bandwidth.ts";
+import { LeaseBook } from "../mempool/leases.ts";
+import * as Mempool from "../mempool/mempool.ts";
+import type { Mesh } from "../mesh/mesh.ts";
+import { BlockBudget } from "./blockBudget.ts";
+import { limitsFor } from "./blockSpace.ts";
+import type { Environment } from "./environment.ts";
+import { Forwarding } from "./outbox/forwarding.ts";
+
+/** The pending transactions, with the accounts that admit and schedule them. They all outlive an epoch. */
+export class Pool {
+  readonly mempool: Mempool.Mempool;
+  readonly leases: LeaseBook;
+  readonly bandwidth: Bandwidth;
+  readonly budget: BlockBudget;
+  readonly forwarding: Forwarding;
+
+  constructor({ clock, config }: Environment, mesh: Mesh, limits = Mempool.DEFAULT_LIMITS) {
+    this.mempool = Mempool.createMempool(limitsFor(limits, config.limits));
+    this.leases = new LeaseBook(Genesis.hash(config));
+    this.bandwidth = new Bandwidth(clock, config.freeBytesPerSecond);
+    this.budget = new BlockBudget(clock, config.limits.payloadBytesMax);
+    this.forwarding = new Forwarding({ clock, mempool: this.mempool, mesh });
+  }
+}

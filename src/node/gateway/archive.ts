@@ -1,0 +1,486 @@
+import { equalBytes } from "../../base/codec/hex.ts";
+import { hashBytes, hashFromBytes, type Hash } from "../../base/crypto/hash.ts";
+import { assert, expectPresent } from "../../base/runtime/assert.ts";
+import type { BlockSummary, Extent, FinalizationQuery } from "../../protocol/api/history.ts";
+import type * as Certificate from "../../protocol/Certificate.ts";
+import type * as Committee from "../../protocol/Committee.ts";
+import * as Header from "../../protocol/Header.ts";
+import * as HistoryTree from "../../protocol/lightclient/historyTree.ts";
+import type { NamespaceTable } from "../../protocol/NamespaceTable.ts";
+import type * as Payload from "../../protocol/Payload.ts";
+import { CommitteeId, Height, NO_COMMITTEE, type Epoch, type NamespaceId } from "../../protocol/scalars.ts";
+import type { FinalizationAt } from "../chain/chainStore.ts";
+import type { EvidenceAt } from "../chain/evidenceStore.ts";
+import * as Records from "../chain/records.ts";
+import { IndexDatabase, type Row } from "./indexDatabase.ts";
+import { IndexError, removeIndex } from "./indexFile.ts";
+import { EPOCHS_MAX, observed, type EpochRecord } from "./participation.ts";
+import { decodeSummary, encodeSummary, summaryOf } from "./summary.ts";
+
+/** The schema version. An index with a different version is rebuilt. */
+const VERSION = 5;
+/**
+ * Transaction ids are random, so a commit writes almost one page per transaction. The archive therefore commits in
+ * large batches. After a crash, it reads the missing blocks from the node again.
+ */
+const COMMIT_BLOCKS = 256;
+const COMMIT_TRANSACTIONS = 20_000;
+/** Transactions are grouped into generations of this many blocks, and pruned a generation at a time. */
+export const GENERATION_HEIGHTS = 1_000_000n;
+/** The maximum number of rows that one `prune` call deletes from each table. */
+export const PRUNED_MAX = 10_000;
+/** Transaction ids use a hash truncated to this length. An attacker who finds a collision harms only themselves. */
+const ID_HASH_BYTES = 16;
+const SQL_INTEGER_MAX = 2n ** 63n - 1n;
+
+const SCHEMA = `
+  CREATE TABLE blocks (height INTEGER PRIMARY KEY, hash BLOB NOT NULL UNIQUE, record BLOB NOT NULL) STRICT;
+  CREATE TABLE finalizations (height INTEGER PRIMARY KEY, record BLOB NOT NULL) STRICT;
+  CREATE TABLE handovers (epoch INTEGER PRIMARY KEY, height INTEGER NOT NULL) STRICT;
+  CREATE TABLE history (position INTEGER PRIMARY KEY, hash BLOB NOT NULL) STRICT;
+  CREATE TABLE transactions (
+    generation INTEGER NOT NULL, id BLOB NOT NULL, height INTEGER NOT NULL, position INTEGER NOT NULL,
+    PRIMARY KEY (generation, id)
+  ) STRICT, WITHOUT ROWID;
+  CREATE TABLE contents (
+    generation INTEGER NOT NULL, namespace INTEGER NOT NULL, height INTEGER NOT NULL,
+    PRIMARY KEY (generation, namespace, height)
+  ) STRICT, WITHOUT ROWID;
+  CREATE TABLE tables (height INTEGER PRIMARY KEY, record BLOB NOT NULL) STRICT;
+  CREATE TABLE summaries (height INTEGER PRIMARY KEY, record BLOB NOT NULL) STRICT;
+  CREATE TABLE committees (id INTEGER PRIMARY KEY, record BLOB NOT NULL) STRICT;
+  CREATE TABLE epochs (
+    epoch INTEGER PRIMARY KEY, started_at INTEGER NOT NULL, committee INTEGER NOT NULL,
+    finalizations INTEGER NOT NULL, active BLOB NOT NULL
+  ) STRICT;
+  CREATE TABLE evidence (number INTEGER PRIMARY KEY, record BLOB NOT NULL) STRICT;
+  PRAGMA user_version = ${String(VERSION)};
+`;
+
+const TABLES = [...SCHEMA.matchAll(/CREATE TABLE (\w+)/g)].map(([, name]) => name);
+
+/** A final block with the contents of its payload, unless that was pruned. */
+export interface ArchivedBlock extends Records.FinalBlock {
+  readonly contents: Payload.Contents | undefined;
+  /** See `BlockSummary`. */
+  readonly finalMs?: number;
+}
+
+/** `index` is the position among the namespace's transactions in that block. */
+export interface Place {
+  readonly height: Height;
+  readonly index: number;
+}
+
+export interface ArchiveOptions {
+  /** Called before an index that is found damaged on opening is replaced. It may throw to keep the file. */
+  readonly onReplace?: (error: IndexError) => void;
+  /** Called once if the index fails after it was opened. From then on, every method throws `IndexError`. */
+  readonly onFailure?: (error: IndexError) => void;
+}
+
+/**
+ * The gateway's SQLite index of the chain. The file can be deleted at any time, because it is rebuilt from the node and
+ * the payload files.
+ */
+export class Archive {
+  readonly #database: IndexDatabase;
+  readonly #history: HistoryTree.HashLog;
+  #tip: Records.FinalBlock | undefined;
+  #uncommitted = { blocks: 0, transactions: 0 };
+
+  private constructor(database: IndexDatabase) {
+    this.#database = database;
+    this.#history = {
+      read: (positions) => Promise.resolve(positions.map((position) => this.#historyNode(position))),
+      write: (position, hashes) => {
+        for (const [i, hash] of hashes.entries())
+          this.#database.run("INSERT INTO history VALUES (?, ?)", position + i, hash);
+        return Promise.resolve();
+      },
+    };
+    this.#tip = this.#database.get(blockIn, "SELECT * FROM blocks ORDER BY height DESC LIMIT 1");
+  }
+
+  /** Opens the index, or starts an empty one if it is damaged or has another schema version. Throws `IndexError`. */
+  static open(path: string, options: ArchiveOptions = {}): Archive {
+    try {
+      return Archive.#openOnce(path, options);
+    } catch (error) {
+      if (!(error instanceof IndexError) || !error.isDamage) throw error;
+      options.onReplace?.(error);
+    }
+    removeIndex(path);
+    return Archive.#openOnce(path, options);
+  }
+
+  static #openOnce(path: string, { onFailure }: ArchiveOptions): Archive {
+    const database = new IndexDatabase(path);
+    try {
+      prepareSchema(database);
+      const archive = new Archive(database);
+      if (onFailure !== undefined) database.onFailure(onFailure);
+      return archive;
+    } catch (error) {
+      database.close();
+      throw error;
+    }
+  }
+
+  static remove(path: string): void {
+    removeIndex(path);
+  }
+
+  /** Number of blocks, genesis included. */
+  get size(): bigint {
+    return this.#tip === undefined ? 0n : this.#tip.header.height + 1n;
+  }
+
+  get tip(): Records.FinalBlock | undefined {
+    return this.#tip;
+  }
+
+  /** Appends blocks after the tip, along with any finalizations for them. */
+  async append(blocks: readonly ArchivedBlock[], certificates: readonly Certificate.Certificate[]): Promise<void> {
+    const hashes = blocks.map(({ header }) => hashBytes(Header.hash(header)));
+    this.#database.begin();
+    await HistoryTree.append(this.#history, Number(this.size), hashes);
+    for (const [i, block] of blocks.entries()) this.#insert(block, expectPresent(hashes[i], "the hash of a block"));
+    for (const certificate of certificates) this.#insertFinalization(certificate);
+    this.#observe(blocks, certificates);
+    const last = blocks.at(-1);
+    if (last !== undefined) this.#tip = { header: last.header, place: last.place };
+    const { blocks: count, transactions } = this.#uncommitted;
+    if (count >= COMMIT_BLOCKS || transactions >= COMMIT_TRANSACTIONS) this.#commit();
+  }
+
+  #insert({ header, place, contents, finalMs }: ArchivedBlock, hash: Uint8Array): void {
+    const { height, epoch } = header;
+    this.#database.run("INSERT INTO blocks VALUES (?, ?, ?)", height, hash, Records.block.encode({ header, place }));
+    if (Header.isHandover(header)) this.#database.run("INSERT INTO handovers VALUES (?, ?)", epoch, height);
+    this.#uncommitted.blocks += 1;
+    if (contents !== undefined) {
+      this.#database.run("INSERT INTO summaries VALUES (?, ?)", height, encodeSummary(summaryOf(contents, finalMs)));
+    }
+    for (const { namespace, hashes } of contents ?? []) {
+      this.#database.run("INSERT INTO contents VALUES (?, ?, ?)", generationOf(height), signed(namespace), height);
+      this.#uncommitted.transactions += hashes.length;
+      for (const [index, transaction] of hashes.entries()) {
+        const id = idOf(namespace, hashBytes(transaction));
+        // If a transaction occurs twice, the first occurrence wins.
+        this.#database.run(
+          "INSERT OR IGNORE INTO transactions VALUES (?, ?, ?, ?)",
+          generationOf(height),
+          id,
+          height,
+          index,
+        );
+      }
+    }
+  }
+
+  #insertFinalization(certificate: Certificate.Certificate): void {
+    const { vote } = certificate;
+    const height = vote.kind === "finalize" ? this.heightOf(vote.block) : undefined;
+    if (height === undefined) return;
+    const record = Records.certificate.encode(certificate);
+    this.#database.run("INSERT OR IGNORE INTO finalizations VALUES (?, ?)", height, record);
+  }
+
+  /** Updates the participation records for the epochs of these blocks. */
+  #observe(blocks: readonly ArchivedBlock[], certificates: readonly Certificate.Certificate[]): void {
+    const headers = Map.groupBy(
+      blocks.map(({ header }) => header),
+      ({ epoch }) => epoch,
+    );
+    for (const [epoch, [first, ...others]] of headers) {
+      if (first === undefined || first.committee === NO_COMMITTEE) continue;
+      const known = this.#database.get(epochIn, "SELECT * FROM epochs WHERE epoch = ?", epoch);
+      const own = certificates.filter(({ vote }) => vote.epoch === epoch);
+      const { startedAt, committee, finalizations, active } = observed(known, [first, ...others], own);
+      const sql = "INSERT OR REPLACE INTO epochs VALUES (?, ?, ?, ?, ?)";
+      this.#database.run(sql, epoch, startedAt, committee, finalizations, active);
+      this.#database.run("DELETE FROM epochs WHERE epoch <= ?", epoch - BigInt(EPOCHS_MAX));
+    }
+  }
+
+  /** Returns the recent epochs, oldest first. */
+  epochs(): readonly EpochRecord[] {
+    return this.#database.all(epochIn, "SELECT * FROM epochs ORDER BY epoch");
+  }
+
+  /** Keeps only the first `size` blocks. Used when the chain is resumed from an earlier block. */
+  truncate(size: bigint): void {
+    this.#database.begin();
+    this.#database.run("DELETE FROM blocks WHERE height >= ?", size);
+    this.#database.run("DELETE FROM finalizations WHERE height >= ?", size);
+    this.#database.run("DELETE FROM handovers WHERE height >= ?", size);
+    this.#database.run("DELETE FROM history WHERE position >= ?", HistoryTree.logLength(Number(size)));
+    for (const table of ["transactions", "contents"]) {
+      this.#database.run(`DELETE FROM ${table} WHERE generation >= ? AND height >= ?`, generationOf(size), size);
+    }
+    this.#database.run("DELETE FROM tables WHERE height >= ?", size);
+    this.#database.run("DELETE FROM summaries WHERE height >= ?", size);
+    this.#tip = this.#database.get(blockIn, "SELECT * FROM blocks ORDER BY height DESC LIMIT 1");
+    this.#database.run("DELETE FROM epochs WHERE epoch > ?", this.#tip?.header.epoch ?? 0n);
+    this.#commit();
+  }
+
+  /** Deletes generations whose payloads were pruned, a limited number of rows in each call. */
+  prune(below: Height): void {
+    if (below === 0n) return;
+    this.#database.begin();
+    this.#database.run(
+      `DELETE FROM transactions WHERE (generation, id) IN
+        (SELECT generation, id FROM transactions WHERE generation < ? LIMIT ${String(PRUNED_MAX)})`,
+      generationOf(below),
+    );
+    this.#database.run(
+      `DELETE FROM contents WHERE (generation, namespace, height) IN
+        (SELECT generation, namespace, height FROM contents WHERE generation < ? LIMIT ${String(PRUNED_MAX)})`,
+      generationOf(below),
+    );
+    for (const table of ["tables", "summaries"]) {
+      this.#database.run(
+        `DELETE FROM ${table} WHERE height IN (SELECT height FROM ${table} WHERE height < ? LIMIT ${String(PRUNED_MAX)})`,
+        below,
+      );
+    }
+  }
+
+  blockAt(height: Height): Records.FinalBlock | undefined {
+    if (height === this.#tip?.header.height) return this.#tip;
+    const block = this.#database.get(blockIn, "SELECT * FROM blocks WHERE height = ?", sqlInteger(height));
+    if (block === undefined && height < this.size) this.#database.damaged(`block ${String(height)} is missing`);
+    return block;
+  }
+
+  /** Updates the location of a block's payload. */
+  movePayload({ header, place }: Records.FinalBlock): void {
+    this.#database.begin();
+    this.#database.run(
+      "UPDATE blocks SET record = ? WHERE height = ?",
+      Records.block.encode({ header, place }),
+      header.height,
+    );
+    if (header.height === this.#tip?.header.height) this.#tip = { header, place };
+  }
+
+  heightOf(hash: Hash): Height | undefined {
+    return this.#database.get(heightIn, "SELECT height FROM blocks WHERE hash = ?", hashBytes(hash));
+  }
+
+  /** Returns the location of a final transaction. */
+  placeOf(namespace: NamespaceId, hash: Hash): Place | undefined {
+    const id = idOf(namespace, hashBytes(hash));
+    const sql = "SELECT height, position FROM transactions WHERE generation = ? AND id = ?";
+    for (let generation = 0n; generation <= generationOf(this.size); generation++) {
+      const place = this.#database.get(placeIn, sql, generation, id);
+      if (place !== undefined) return place;
+    }
+    return undefined;
+  }
+
+  /** Returns the first and last blocks at or above `from` that contain transactions for a namespace. */
+  extentOf(namespace: NamespaceId, from: Height): Extent | undefined {
+    const generations = Array.from(
+      { length: Number(generationOf(this.size) - generationOf(from)) + 1 },
+      (_, i) => generationOf(from) + BigInt(i),
+    );
+    const find = (order: "ASC" | "DESC", among: readonly bigint[]): Height | undefined => {
+      const sql = `SELECT height FROM contents WHERE generation = ? AND namespace = ? AND height >= ?
+        ORDER BY height ${order} LIMIT 1`;
+      for (const generation of among) {
+        const height = this.#database.get(heightIn, sql, generation, signed(namespace), from);
+        if (height !== undefined) return height;
+      }
+      return undefined;
+    };
+    const first = find("ASC", generations);
+    const latest = find("DESC", generations.toReversed());
+    return first === undefined || latest === undefined ? undefined : { first, latest };
+  }
+
+  tableOf(height: Height): NamespaceTable | undefined {
+    const read = (row: Row) => Records.table.decode(bytesIn(row, "record"));
+    return this.#database.get(read, "SELECT record FROM tables WHERE height = ?", sqlInteger(height));
+  }
+
+  summaryOf(height: Height): BlockSummary | undefined {
+    const read = (row: Row) => decodeSummary(bytesIn(row, "record"));
+    return this.#database.get(read, "SELECT record FROM summaries WHERE height = ?", sqlInteger(height));
+  }
+
+  /** Saves the table of a block, unless the block was replaced in the meantime. */
+  saveTable({ height, namespaces }: Header.Header, table: NamespaceTable): void {
+    if (this.blockAt(height)?.header.namespaces !== namespaces) return;
+    this.#database.begin();
+    this.#database.run("INSERT OR REPLACE INTO tables VALUES (?, ?)", height, Records.table.encode(table));
+  }
+
+  finalization(selector: FinalizationQuery): FinalizationAt | undefined {
+    const sql = "SELECT height, record FROM finalizations";
+    switch (selector.kind) {
+      case "latest":
+        return this.#database.get(finalizationIn, `${sql} ORDER BY height DESC LIMIT 1`);
+      case "at":
+        return this.#database.get(finalizationIn, `${sql} WHERE height = ?`, sqlInteger(selector.height));
+      case "at-or-below":
+        return this.#database.get(
+          finalizationIn,
+          `${sql} WHERE height <= ? ORDER BY height DESC LIMIT 1`,
+          sqlInteger(selector.height),
+        );
+      case "at-or-above":
+        return this.#database.get(
+          finalizationIn,
+          `${sql} WHERE height >= ? ORDER BY height LIMIT 1`,
+          sqlInteger(selector.height),
+        );
+    }
+  }
+
+  handoverOf(epoch: Epoch): Height | undefined {
+    return this.#database.get(heightIn, "SELECT height FROM handovers WHERE epoch = ?", sqlInteger(epoch));
+  }
+
+  /** Inclusion proof of the block at `height` in the history tree of `size` leaves. */
+  async historyPath(height: Height, size: bigint): Promise<readonly Hash[] | undefined> {
+    if (height >= size || size > this.size) return undefined;
+    return (await HistoryTree.prove(this.#history, Number(height), Number(size))).map(hashFromBytes);
+  }
+
+  #historyNode(position: number): Uint8Array {
+    const hash = this.#database.get(hashIn, "SELECT hash FROM history WHERE position = ?", position);
+    return hash ?? this.#database.damaged(`history node ${String(position)} is missing`);
+  }
+
+  committee(id: CommitteeId): Committee.Committee | undefined {
+    const read = (row: Row) => Records.committee.decode(bytesIn(row, "record"));
+    return this.#database.get(read, "SELECT record FROM committees WHERE id = ?", sqlInteger(id));
+  }
+
+  saveCommittee(committee: Committee.Committee): void {
+    this.#database.begin();
+    const record = Records.committee.encode(committee);
+    this.#database.run("INSERT OR REPLACE INTO committees VALUES (?, ?)", committee.id, record);
+  }
+
+  /** Returns evidence entries in order, starting at number `from`. */
+  evidence(from: number, limit: number): EvidenceAt[] {
+    const sql = "SELECT number, record FROM evidence WHERE number >= ? ORDER BY number LIMIT ?";
+    return this.#database.all(evidenceIn, sql, from, limit);
+  }
+
+  /** The number of the next piece of evidence. */
+  get evidenceCount(): number {
+    const sql = "SELECT coalesce(max(number) + 1, 0) AS count FROM evidence";
+    return this.#database.get((row) => Number(integerIn(row, "count")), sql) ?? 0;
+  }
+
+  saveEvidence(entries: readonly EvidenceAt[]): void {
+    if (entries.length === 0) return;
+    this.#database.begin();
+    for (const { number, evidence } of entries) {
+      this.#database.run("INSERT OR REPLACE INTO evidence VALUES (?, ?)", number, Records.evidence.encode(evidence));
+    }
+  }
+
+  close(): void {
+    this.#database.close();
+  }
+
+  #commit(): void {
+    this.#database.commit();
+    this.#uncommitted = { blocks: 0, transactions: 0 };
+  }
+}
+
+/** Creates the tables of a new index, or checks those of an existing one. */
+function prepareSchema(database: IndexDatabase): void {
+  // Commits are not synced to disk. A power failure can lose the latest ones but cannot corrupt the file.
+  database.exec("PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA cache_size = -16000");
+  const tables = database.all((row) => row["name"], "SELECT name FROM sqlite_schema WHERE type = 'table'");
+  if (tables.length === 0) {
+    database.exec(`BEGIN; ${SCHEMA} COMMIT`);
+    return;
+  }
+  const version = database.get((row) => integerIn(row, "user_version"), "PRAGMA user_version");
+  if (version !== BigInt(VERSION)) database.damaged(`it has schema version ${String(version)}`);
+  const missing = TABLES.find((name) => !tables.includes(name));
+  if (missing !== undefined) database.damaged(`the table ${missing} is missing`);
+  // SQLite opens a file that it cannot write without complaint.
+  database.exec(`BEGIN; PRAGMA user_version = ${String(VERSION)}; ROLLBACK`);
+}
+
+function generationOf(height: bigint): bigint {
+  return height / GENERATION_HEIGHTS;
+}
+
+function idOf(namespace: NamespaceId, hash: Uint8Array): Uint8Array {
+  const id = Buffer.alloc(ID_HASH_BYTES + 8);
+  id.set(hash.subarray(0, ID_HASH_BYTES));
+  id.writeBigUInt64BE(namespace, ID_HASH_BYTES);
+  return id;
+}
+
+/** SQLite has no unsigned integers. */
+function signed(namespace: NamespaceId): bigint {
+  return BigInt.asIntN(64, namespace);
+}
+
+/** Clamps a lookup key to SQLite's integer range. No row has a value that large. */
+function sqlInteger(value: bigint): bigint {
+  return value < SQL_INTEGER_MAX ? value : SQL_INTEGER_MAX;
+}
+
+/** SQLite has no checksums, but a header can be checked against its hash. */
+function blockIn(row: Row): Records.FinalBlock {
+  const block = Records.block.decode(bytesIn(row, "record"));
+  assert(equalBytes(hashBytes(Header.hash(block.header)), hashIn(row)), "a block must match its hash");
+  assert(block.header.height === heightIn(row), "a block must be stored at its height");
+  return block;
+}
+
+function finalizationIn(row: Row): FinalizationAt {
+  const certificate = Records.certificate.decode(bytesIn(row, "record"));
+  assert(certificate.vote.kind === "finalize", "the archive stores only finalizations");
+  return { height: heightIn(row), certificate };
+}
+
+function evidenceIn(row: Row): EvidenceAt {
+  return { number: Number(integerIn(row, "number")), evidence: Records.evidence.decode(bytesIn(row, "record")) };
+}
+
+function placeIn(row: Row): Place {
+  return { height: heightIn(row), index: Number(integerIn(row, "position")) };
+}
+
+function heightIn(row: Row): Height {
+  return Height(integerIn(row, "height"));
+}
+
+function hashIn(row: Row): Uint8Array {
+  return hashBytes(hashFromBytes(bytesIn(row, "hash")));
+}
+
+function epochIn(row: Row): EpochRecord {
+  return {
+    startedAt: integerIn(row, "started_at"),
+    committee: CommitteeId(integerIn(row, "committee")),
+    finalizations: Number(integerIn(row, "finalizations")),
+    active: bytesIn(row, "active"),
+  };
+}
+
+function integerIn(row: Row, column: string): bigint {
+  const value = row[column];
+  assert(typeof value === "bigint", `column ${column} holds integers`);
+  return value;
+}
+
+function bytesIn(row: Row, column: string): Uint8Array {
+  const value = row[column];
+  assert(value instanceof Uint8Array, `column ${column} holds bytes`);
+  return value;
+}

@@ -1,0 +1,128 @@
+import fastifyWebsocket from "@fastify/websocket";
+import { Registry } from "@prometheus-io/client";
+import type { FastifyInstance } from "fastify";
+
+import { allowCrossOrigin } from "../../../base/http/crossOrigin.ts";
+import type { Page } from "../../../base/http/page.ts";
+import { createServer } from "../../../base/http/server.ts";
+import { assert } from "../../../base/runtime/assert.ts";
+import type { Clock } from "../../../base/runtime/clock.ts";
+import type { Logger } from "../../../base/runtime/logger.ts";
+import type { GatewayQueries } from "../../../protocol/api/gatewayQueries.ts";
+import type * as ClusterConfig from "../../../protocol/ClusterConfig.ts";
+import { addFailures, asProblem, refuseSocket, sendProblem, URL_PART_LENGTH_MAX } from "./errors/failures.ts";
+import { ClientLimits } from "./limits/clientLimits.ts";
+import { defaultApiOptions, type ApiOptions } from "./limits/options.ts";
+import { SUBSCRIBER_BYTES_MAX } from "./limits/subscribers.ts";
+import { bindRoutes } from "./routes/endpoint.ts";
+import { createHandlers, type PublicNetwork } from "./routes/handlers.ts";
+import { createApiMetrics, measureRequests } from "./routes/metrics.ts";
+import { addOperations } from "./routes/operations.ts";
+import { addPage } from "./routes/page.ts";
+import { addQuestions } from "./routes/questions.ts";
+import { acceptBodies, addEndpoint } from "./routes/register.ts";
+import { addStream } from "./routes/stream.ts";
+import { Waiters } from "./routes/waiters.ts";
+
+/** An allowance for the JSON that wraps a submission's data. */
+const JSON_OVERHEAD_BYTES = 4096;
+
+export interface ApiDependencies {
+  readonly queries: GatewayQueries;
+  readonly config: ClusterConfig.ClusterConfig;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Registry for `/metrics`. The default is a new one. */
+  readonly registry?: Registry;
+  /** Metrics of the node, for `/metrics`. */
+  readonly nodeMetrics?: () => Promise<string>;
+  readonly options?: Partial<ApiOptions>;
+  readonly network?: PublicNetwork;
+  /** The web page, or undefined if it has not been built. */
+  readonly page?: Page | undefined;
+  /** The runbook pages, keyed by alert name. */
+  readonly runbook?: ReadonlyMap<string, string>;
+}
+
+/** A node's HTTP interface. */
+export interface Api {
+  /** Resolves to the base address. Port 0 chooses a free port. Rejects if the port is taken. */
+  listen(address: { readonly host: string; readonly port: number }): Promise<string>;
+  close(): Promise<void>;
+}
+
+export async function createApi(dependencies: ApiDependencies): Promise<Api> {
+  const { queries, config, clock, logger, network, page, runbook, nodeMetrics } = dependencies;
+  const { registry = new Registry() } = dependencies;
+  const limits = new ClientLimits({ ...defaultApiOptions, ...dependencies.options }, bodyLimit(config.limits), clock);
+  const metrics = createApiMetrics(registry);
+
+  // Hooks run in the order in which they are added, and cover only the routes that follow.
+  const app = createPublicServer(limits, clock, logger);
+  addFailures(app, logger);
+  allowCrossOrigin(app);
+  measureRequests(app, metrics);
+  await app.register(fastifyWebsocket, { options: { maxPayload: SUBSCRIBER_BYTES_MAX } });
+  await limits.guard(app);
+  acceptBodies(app);
+
+  const waiters = new Waiters(queries, clock, limits.lessees.isPreferred);
+  app.addHook("onClose", (_app, done) => {
+    waiters.close();
+    done();
+  });
+  const endpoints = bindRoutes(createHandlers(queries, waiters, config, network));
+  for (const endpoint of Object.values(endpoints)) addEndpoint(app, limits, endpoint);
+  addStream(app, limits, { queries, clock, metrics, logger });
+  addQuestions(app, limits, { queries, clock, blockLimits: config.limits });
+  addOperations(app, { queries, clock, registry, nodeMetrics, runbook });
+  addPage(app, limits, page, network?.l1Url);
+
+  return {
+    listen: async ({ host, port }) => {
+      await app.listen({ host, port });
+      return baseAddress(app);
+    },
+    close: () => app.close(),
+  };
+}
+
+/** API-4: the length of the largest valid submission, as JSON with hexadecimal data. */
+export function bodyLimit({ transactionBytesMax }: ClusterConfig.BlockLimits): number {
+  return 2 * transactionBytesMax + JSON_OVERHEAD_BYTES;
+}
+
+function createPublicServer(limits: ClientLimits, clock: Clock, logger: Logger): FastifyInstance {
+  const { requestTimeoutMs, sendTimeoutMs, connectionsMax, connectionsPerAddressMax, proxies } = limits.options;
+  return createServer({
+    exposure: "public",
+    bodyBytesMax: limits.bodyBytesMax,
+    requestTimeoutMs,
+    silenceTimeoutMs: requestTimeoutMs + sendTimeoutMs,
+    connections: {
+      connectionsMax,
+      connectionsPerAddressMax,
+      proxies,
+      isPreferred: limits.lessees.isPreferred,
+      // Subscribers have their own limits (API-6).
+      isBusy: (socket) => limits.subscribers.has(socket),
+    },
+    clock,
+    framework: {
+      trustProxy: proxies.length > 0 && [...proxies],
+      routerOptions: { maxParamLength: URL_PART_LENGTH_MAX },
+      clientErrorHandler: (error, socket) => refuseSocket(error, socket, clock),
+      frameworkErrors: (error, _request, reply) => {
+        // These requests bypass every limit, so each one costs the client its connection.
+        sendProblem(reply.header("connection", "close"), asProblem(error, logger));
+      },
+    },
+  });
+}
+
+function baseAddress(app: FastifyInstance): string {
+  const address = app.server.address();
+  assert(address !== null && typeof address === "object", "a listening server has an address");
+  const host = address.family === "IPv6" ? `[${address.address}]` : address.address;
+  return `http://${host}:${address.port}`;
+}

@@ -1,0 +1,106 @@
+import { assert, expectPresent } from "../../base/runtime/assert.ts";
+import { keepNewest } from "../../base/runtime/keepNewest.ts";
+import type { GatewayQueries } from "../../protocol/api/gatewayQueries.ts";
+import type { FinalizationQuery, FinalizedBlock } from "../../protocol/api/history.ts";
+import type { SubmitOutcome, TransactionPlace } from "../../protocol/api/submission.ts";
+import * as Certificate from "../../protocol/Certificate.ts";
+import * as Header from "../../protocol/Header.ts";
+import type { FinalizedHeader } from "../../protocol/lightclient/finalizedHeader.ts";
+import type { Payload } from "../../protocol/Payload.ts";
+import type { Height } from "../../protocol/scalars.ts";
+import * as Transaction from "../../protocol/Transaction.ts";
+import { readPayload } from "../chain/payloadFiles.ts";
+import type { FinalBlock } from "../chain/records.ts";
+import { decodePayload, type Follower, type FollowerPorts } from "./follower.ts";
+import { participationOf } from "./participation.ts";
+
+/** The maximum number of transactions tracked as pending. */
+export const PENDING_MAX = 65_536;
+/** The maximum number of evidence entries per response. */
+export const EVIDENCE_PAGE_MAX = 1_000;
+
+/** Serves queries from the archive. The node is needed only for submissions and corrupt payloads. */
+export function createQueries(ports: FollowerPorts, follower: Follower): GatewayQueries {
+  const { archive, payloads, node, limits } = ports;
+  const pending = new Set<string>();
+
+  async function submit(
+    transaction: Transaction.Transaction,
+    sender = "",
+    hash = Transaction.hash(transaction),
+  ): Promise<SubmitOutcome> {
+    if (archive.placeOf(transaction.namespace, hash) !== undefined) return { kind: "duplicate", hash };
+    const outcome = await node.submit(transaction, sender);
+    if (outcome.kind === "accepted" || outcome.kind === "duplicate")
+      pending.add(Transaction.keyOf(transaction.namespace, hash));
+    keepNewest(pending, PENDING_MAX);
+    return outcome;
+  }
+
+  function transaction(...[namespace, hash]: Parameters<GatewayQueries["transaction"]>): TransactionPlace {
+    const place = archive.placeOf(namespace, hash);
+    const key = Transaction.keyOf(namespace, hash);
+    if (place === undefined) return { kind: pending.has(key) ? "pending" : "unknown" };
+    pending.delete(key);
+    return { kind: "finalized", ...place };
+  }
+
+  async function payload(height: Height): Promise<Payload | undefined> {
+    const block = archive.blockAt(height);
+    const bytes = block && (await readPayload(payloads, block));
+    if (bytes !== undefined) return decodePayload(bytes, limits);
+    if (block === undefined || block.place.length === 0) return undefined;
+    const restored = await node.restorePayload(height);
+    if (restored === undefined) return undefined;
+    archive.movePayload(restored);
+    const fetched = await readPayload(payloads, restored);
+    return fetched && decodePayload(fetched, limits);
+  }
+
+  function finalization(selector: FinalizationQuery): FinalizedHeader | undefined {
+    const found = archive.finalization(selector);
+    if (found === undefined) return undefined;
+    const { header } = expectPresent(archive.blockAt(found.height), "the block of a finalization");
+    assert(Certificate.isFinalization(found.certificate), "the archive stores only finalizations");
+    return { header, certificate: found.certificate };
+  }
+
+  return {
+    submit,
+    transaction: (...asked) => Promise.resolve(transaction(...asked)),
+    status: () => Promise.resolve(follower.status()),
+    health: () => Promise.resolve(follower.health()),
+    blockAt: (height) => Promise.resolve(finalizedBlock(archive.blockAt(height))),
+    blockByHash: (hash) => {
+      const height = archive.heightOf(hash);
+      return Promise.resolve(height === undefined ? undefined : finalizedBlock(archive.blockAt(height)));
+    },
+    payload,
+    contents: (height) => {
+      const block = archive.blockAt(height);
+      return block && follower.cachedContents(block);
+    },
+    table: (height) => Promise.resolve(archive.tableOf(height)),
+    keepTable: (header, table) => {
+      archive.saveTable(header, table);
+    },
+    summary: (height) => Promise.resolve(archive.summaryOf(height)),
+    participation: () => Promise.resolve(participationOf(archive.epochs(), (id) => archive.committee(id))),
+    extent: (namespace) => Promise.resolve(archive.extentOf(namespace, follower.status().oldestHeight)),
+    finalization: (selector) => Promise.resolve(finalization(selector)),
+    handover: (epoch) => {
+      const height = archive.handoverOf(epoch);
+      return Promise.resolve(height === undefined ? undefined : finalization({ kind: "at", height }));
+    },
+    committee: (id) => Promise.resolve(archive.committee(id)),
+    evidence: (from, limit) => Promise.resolve(archive.evidence(from, Math.min(limit, EVIDENCE_PAGE_MAX))),
+    resume: () => Promise.resolve(follower.resume()),
+    historyPath: (height, size) => archive.historyPath(height, size),
+    subscribe: (listener) => follower.subscribe(listener),
+  };
+}
+
+function finalizedBlock(block: FinalBlock | undefined): FinalizedBlock | undefined {
+  if (block === undefined) return undefined;
+  return { hash: Header.hash(block.header), header: block.header, payloadBytes: block.place.length };
+}

@@ -1,0 +1,190 @@
+import { verifyEd25519Native } from "../../base/crypto/ed25519Native.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
+import { TokenBucket } from "../../base/runtime/tokenBucket.ts";
+import type { Lease } from "../../protocol/Lease.ts";
+import * as Transaction from "../../protocol/Transaction.ts";
+
+/** A transaction in a block that names a lease. */
+export interface LeasedTransaction extends Transaction.Transaction {
+  readonly hash: Hash;
+}
+
+export interface LeasedBlock {
+  readonly timestamp: bigint;
+  readonly leased: readonly LeasedTransaction[];
+}
+
+/** LEASE-8: the queue for a leased submission, and the time at which its authorization expires. */
+export interface Claim {
+  readonly lease: Lease;
+  readonly source: string;
+  readonly untilMs: bigint;
+}
+
+/** A submission without a claim is not rejected, but treated like any other. */
+export type ClaimResult =
+  { readonly ok: true; readonly claim: Claim | undefined } | { readonly ok: false; readonly reason: string };
+
+/** How far in the future an authorization may expire. Included transactions must be remembered until then. */
+export const EXPIRY_MS_MAX = 60_000n;
+/** A token bucket holds this many milliseconds' worth of bandwidth. */
+const BUCKET_MS = 1_000;
+/**
+ * Each block refills the buckets by at least this much time, because header time barely advances after a clock error.
+ */
+const FILL_MS_MIN = 50;
+
+interface Account {
+  readonly lease: Lease;
+  /** Runs on `LeaseBook.#filledMs`. A large transaction can make its level negative. */
+  readonly bucket: TokenBucket;
+}
+
+/**
+ * Tracks who may use each lease and how much bandwidth it has left. Only final blocks change the buckets, so all
+ * leaders agree on them, except in the first second after startup.
+ */
+export class LeaseBook {
+  readonly #genesis: Hash;
+  readonly #accounts = new Map<bigint, Account>();
+  /** The clock that refills the buckets. It advances with each final block. */
+  #filledMs = 0;
+  /** The header time of the newest final block. */
+  #newestMs: bigint | undefined;
+
+  constructor(genesis: Hash) {
+    this.#genesis = genesis;
+  }
+
+  /** Updates the leases from L1. A new one starts with a full bucket. */
+  replace(leases: readonly Lease[]): void {
+    const before = new Map(this.#accounts);
+    this.#accounts.clear();
+    for (const lease of leases) {
+      const bucket = before.get(lease.id)?.bucket ?? new TokenBucket(lease.bytesPerSecond, BUCKET_MS);
+      bucket.perSecond = lease.bytesPerSecond;
+      this.#accounts.set(lease.id, { lease, bucket });
+    }
+  }
+
+  /**
+   * Checks whether a submission may use the lease that it names. If the authorization or the lease has expired, the
+   * submission is treated as free traffic, so a rollup keeps running between two leases.
+   */
+  claim(transaction: Transaction.Transaction, nowMs: bigint): ClaimResult {
+    const opened = Transaction.open(transaction.envelope);
+    const use = opened.ok ? opened.use : undefined;
+    const account = use === undefined ? undefined : this.#accounts.get(use.lease);
+    if (!opened.ok || use === undefined) return { ok: true, claim: undefined };
+    if (use.expiryMs > nowMs + EXPIRY_MS_MAX) {
+      return { ok: false, reason: `the expiry must be within ${String(EXPIRY_MS_MAX)} ms from now` };
+    }
+    if (account === undefined) return { ok: true, claim: undefined };
+    const { namespace } = account.lease;
+    const name = `lease ${String(use.lease)}`;
+    if (namespace !== transaction.namespace) {
+      return { ok: false, reason: `${name} is for namespace ${String(namespace)}` };
+    }
+    // Even a late or early submission is checked. Its block may have another time, and the lease would pay for a forgery.
+    if (!this.#isSigned(account, transaction, opened.data, use)) {
+      const remedy = "sign with the key that the lease names on L1, or change it with Leases.setSubmitter";
+      return { ok: false, reason: `the submitter of ${name} did not sign this: ${remedy}` };
+    }
+    if (use.expiryMs <= nowMs || !isActive(account.lease, nowMs)) return { ok: true, claim: undefined };
+    return { ok: true, claim: { lease: account.lease, source: sourceOf(use.lease), untilMs: use.expiryMs } };
+  }
+
+  /** Whether a transaction in a block with this timestamp names a lease that it could use. The signature is not checked. */
+  covers(transaction: Transaction.Transaction, timestamp: bigint): boolean {
+    return this.#named(transaction, timestamp) !== undefined;
+  }
+
+  #named({ namespace, envelope }: Transaction.Transaction, timestamp: bigint) {
+    const opened = Transaction.open(envelope);
+    if (!opened.ok || opened.use === undefined || opened.use.expiryMs < timestamp) return undefined;
+    const account = this.#accounts.get(opened.use.lease);
+    if (account?.lease.namespace !== namespace || !isActive(account.lease, timestamp)) return undefined;
+    return { account, data: opened.data, use: opened.use };
+  }
+
+  #isSigned(
+    { lease }: Account,
+    { namespace }: Transaction.Transaction,
+    data: Uint8Array,
+    use: Transaction.LeaseUse,
+  ): boolean {
+    const message = Transaction.leaseMessage(this.#genesis, namespace, data, use);
+    return verifyEd25519Native(lease.submitter, message, use.signature);
+  }
+
+  /**
+   * LEASE-9: drains the buckets for a final block. `isNew` returns whether a transaction appears for the first time. A
+   * dishonest leader may have forged transactions, so a bucket goes negative only after a signature check. Each block
+   * causes at most one check per lease. Returns the transactions that were charged to a lease.
+   */
+  finalized(
+    { timestamp, leased }: LeasedBlock,
+    isNew: (transaction: LeasedTransaction) => boolean,
+  ): LeasedTransaction[] {
+    const charged: LeasedTransaction[] = [];
+    this.#filledMs += fillMs(this.#newestMs ?? timestamp, timestamp);
+    this.#newestMs = timestamp;
+    const checked = new Set<bigint>();
+    for (const transaction of leased) {
+      const named = this.#named(transaction, timestamp);
+      if (named === undefined || !isNew(transaction)) continue;
+      const { account, data, use } = named;
+      const { lease } = use;
+      const level = account.bucket.level(this.#filledMs);
+      const rest = level - transaction.envelope.length;
+      if (level <= 0 || checked.has(lease)) continue;
+      if (rest < 0) checked.add(lease);
+      if (rest < 0 && !this.#isSigned(account, transaction, data, use)) continue;
+      account.bucket.take(transaction.envelope.length, this.#filledMs);
+      charged.push(transaction);
+    }
+    return charged;
+  }
+
+  /**
+   * Returns the bytes that each queue may use in a block at `nowMs`. `above` contains that block's unfinalized
+   * ancestors.
+   */
+  allowances(nowMs: bigint, above: readonly LeasedBlock[]): Map<string, number> {
+    const used = new Map<bigint, number>();
+    for (const { leased, timestamp } of above) {
+      for (const transaction of leased) {
+        const lease = this.#named(transaction, timestamp)?.use.lease;
+        if (lease !== undefined) used.set(lease, (used.get(lease) ?? 0) + transaction.envelope.length);
+      }
+    }
+    let filledMs = this.#filledMs;
+    let previousMs = this.#newestMs ?? nowMs;
+    for (const timestamp of [...above.map((block) => block.timestamp), nowMs]) {
+      filledMs += fillMs(previousMs, timestamp);
+      previousMs = timestamp;
+    }
+    const allowances = new Map<string, number>();
+    for (const account of this.#accounts.values()) {
+      const { id } = account.lease;
+      const level = account.bucket.level(filledMs);
+      // The claims in these blocks are unverified, so they can reduce the allowance but never exhaust it.
+      const left = Math.max(1, level - (used.get(id) ?? 0));
+      if (level > 0 && isActive(account.lease, nowMs)) allowances.set(sourceOf(id), left);
+    }
+    return allowances;
+  }
+}
+
+function isActive({ fromMs, untilMs }: Lease, atMs: bigint): boolean {
+  return fromMs <= atMs && atMs < untilMs;
+}
+
+function fillMs(from: bigint, to: bigint): number {
+  return Math.max(FILL_MS_MIN, Math.min(BUCKET_MS, Number(to - from)));
+}
+
+/** Names a lease's queue. The other queues are named after node keys. */
+function sourceOf(lease: bigint): string {
+  return `lease ${String(lease)}`;
+}

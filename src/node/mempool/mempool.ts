@@ -1,0 +1,368 @@
+import { crc32 } from "node:zlib";
+
+import type { Hash } from "../../base/crypto/hash.ts";
+import { expectPresent } from "../../base/runtime/assert.ts";
+import { keepNewest } from "../../base/runtime/keepNewest.ts";
+import * as HandoverIndex from "../../protocol/HandoverIndex.ts";
+import type { NamespaceId } from "../../protocol/scalars.ts";
+import { keyOf, type Transaction } from "../../protocol/Transaction.ts";
+
+/** A transaction with its `Transaction.hash`. */
+export interface HashedTransaction extends Transaction {
+  readonly hash: Hash;
+}
+
+export interface Limits {
+  /** The limit on pending bytes, including `ENTRY_BYTES` per transaction. */
+  readonly maxBytes: number;
+  /** The maximum envelope size. */
+  readonly maxTransactionBytes: number;
+  readonly lifetimeMs: number;
+  /** How many included transactions are remembered. */
+  readonly maxIncluded: number;
+}
+
+export const DEFAULT_LIMITS: Limits = {
+  maxBytes: 64 * 1024 * 1024,
+  maxTransactionBytes: 8 * 1024 * 1024,
+  lifetimeMs: 10 * 60 * 1000,
+  maxIncluded: 262_144,
+};
+
+/** The overhead charged for each transaction, so that tiny ones cannot exhaust memory. */
+export const ENTRY_BYTES = 512;
+
+interface Entry {
+  readonly transaction: HashedTransaction;
+  readonly key: string;
+  readonly source: string;
+  /** When the lease authorization expires, in milliseconds since the Unix epoch. Zero if there is none. */
+  readonly leasedUntilMs: bigint;
+  /** The order of arrival. */
+  readonly sequence: number;
+  readonly receivedAtMs: number;
+  /** The value of `Mempool.crowded` on arrival. */
+  readonly crowded: number;
+  /** The length of the envelope plus `ENTRY_BYTES`. */
+  readonly bytes: number;
+  /** The CRC-32 of the envelope. */
+  readonly checksum: number;
+}
+
+interface Queue {
+  /** Keyed by `sequence`, in ascending order. */
+  readonly entries: Map<number, Entry>;
+  bytes: number;
+}
+
+/** A node's pending transactions. Only the functions in this module modify it. */
+export interface Mempool {
+  readonly limits: Limits;
+  /** Keyed by `keyOf`. */
+  readonly entries: Map<string, Entry>;
+  /** The newest pending transaction for each checksum. */
+  readonly byChecksum: Map<number, HashedTransaction>;
+  /** A queue for each node that sends transactions, for this node's own users, and for each lease. */
+  readonly queues: Map<string, Queue>;
+  readonly included: Set<string>;
+  bytes: number;
+  nextSequence: number;
+  /** The number of final blocks that were nearly full. */
+  crowded: number;
+}
+
+/** Why a transaction was refused. */
+export type Refusal =
+  | { readonly code: "known" | "already-included"; readonly hash: Hash }
+  | { readonly code: "too-large"; readonly given: number; readonly maximum: number }
+  | { readonly code: "full"; readonly bytes: number };
+
+export function createMempool(limits: Limits = DEFAULT_LIMITS): Mempool {
+  return {
+    limits,
+    entries: new Map(),
+    byChecksum: new Map(),
+    queues: new Map(),
+    included: new Set(),
+    bytes: 0,
+    nextSequence: 0,
+    crowded: 0,
+  };
+}
+
+/**
+ * Adds a transaction to its source's queue, or returns the reason for rejecting it. MEM-3: a queue may grow as large as
+ * the pool's free space (Choudhury and Hahne, "Dynamic queue length thresholds", 1998). One source can therefore fill
+ * at most half of the pool, and an accepted transaction is never evicted for another.
+ */
+export function add(
+  pool: Mempool,
+  transaction: HashedTransaction,
+  source: string,
+  nowMs: number,
+  leasedUntilMs = 0n,
+): Refusal | undefined {
+  const { namespace, hash, envelope } = transaction;
+  const { limits } = pool;
+  const key = keyOf(namespace, hash);
+  if (pool.entries.has(key)) return { code: "known", hash };
+  if (pool.included.has(key)) return { code: "already-included", hash };
+  if (envelope.length > limits.maxTransactionBytes) {
+    return { code: "too-large", given: envelope.length, maximum: limits.maxTransactionBytes };
+  }
+  const queue = pool.queues.get(source) ?? { entries: new Map<number, Entry>(), bytes: 0 };
+  const bytes = envelope.length + ENTRY_BYTES;
+  if (queue.bytes + bytes > limits.maxBytes - pool.bytes) return { code: "full", bytes: queue.bytes };
+  const sequence = pool.nextSequence;
+  const checksum = crc32(envelope);
+  const arrival = { source, leasedUntilMs, sequence, receivedAtMs: nowMs, crowded: pool.crowded };
+  const entry = { transaction, key, ...arrival, bytes, checksum };
+  pool.nextSequence += 1;
+  pool.bytes += bytes;
+  pool.entries.set(key, entry);
+  pool.byChecksum.set(checksum, transaction);
+  pool.queues.set(source, queue);
+  queue.entries.set(sequence, entry);
+  queue.bytes += bytes;
+  return undefined;
+}
+
+function remove(pool: Mempool, { key, transaction, source, checksum, sequence, bytes }: Entry): void {
+  pool.entries.delete(key);
+  pool.bytes -= bytes;
+  if (pool.byChecksum.get(checksum) === transaction) pool.byChecksum.delete(checksum);
+  const queue = expectPresent(pool.queues.get(source), "the queue of a waiting transaction");
+  queue.entries.delete(sequence);
+  queue.bytes -= bytes;
+  if (queue.entries.size === 0) pool.queues.delete(source);
+}
+
+/** MEM-5: drops transactions older than `lifetimeMs`, and returns how many it dropped. */
+export function expire(pool: Mempool, nowMs: number): number {
+  let dropped = 0;
+  for (const entry of pool.entries.values()) {
+    if (nowMs - entry.receivedAtMs < pool.limits.lifetimeMs) break;
+    remove(pool, entry);
+    dropped += 1;
+  }
+  return dropped;
+}
+
+/**
+ * MEM-2: removes final transactions, and remembers them so that late copies are rejected. Returns how many of the
+ * removed bytes came from `source`.
+ */
+export function markIncluded(pool: Mempool, keys: Iterable<string>, source?: string): number {
+  let bytes = 0;
+  for (const key of keys) {
+    const entry = pool.entries.get(key);
+    if (entry !== undefined) remove(pool, entry);
+    if (entry?.source === source) bytes += entry?.bytes ?? 0;
+    pool.included.delete(key);
+    pool.included.add(key);
+  }
+  keepNewest(pool.included, pool.limits.maxIncluded);
+  return bytes;
+}
+
+/** Called for each final block that was nearly full. */
+export function countCrowded(pool: Mempool): void {
+  pool.crowded += 1;
+}
+
+/** LOAD-2: the number of nearly full blocks since the source's oldest pending transaction arrived. */
+export function passedOver(pool: Mempool, source: string): number {
+  for (const oldest of pool.queues.get(source)?.entries.values() ?? []) return pool.crowded - oldest.crowded;
+  return 0;
+}
+
+/** A source's pending bytes, including `ENTRY_BYTES` per transaction. */
+export function waitingBytes(pool: Mempool, source: string): number {
+  return pool.queues.get(source)?.bytes ?? 0;
+}
+
+/** Called after a rollback, when it is no longer known which transactions are included. */
+export function forgetIncluded(pool: Mempool): void {
+  pool.included.clear();
+}
+
+/**
+ * Looks up a pending transaction's hash by its envelope, which is much faster than hashing. A forged checksum collision
+ * only forces the caller to hash the envelope.
+ */
+export function hashOf(pool: Mempool, envelope: Uint8Array): Hash | undefined {
+  const found = pool.byChecksum.get(crc32(envelope));
+  return found !== undefined && Buffer.compare(found.envelope, envelope) === 0 ? found.hash : undefined;
+}
+
+/** Whether a transaction is pending, as far as `hashOf` can tell. The same envelope in another namespace does not count. */
+export function has(pool: Mempool, { namespace, envelope }: Transaction): boolean {
+  const hash = hashOf(pool, envelope);
+  return hash !== undefined && pool.entries.has(keyOf(namespace, hash));
+}
+
+/** The space available in a block. */
+export interface Room {
+  /** The byte budget. Transactions larger than the whole budget are not charged to it, which leaves room for others. */
+  readonly bytes: number;
+  /** The block size limit if the oldest transaction exceeds the budget. Without this, it might never be included. */
+  readonly firstBytes: number;
+  /** Whether the oldest transaction may be longer than `bytes` without a lease. */
+  readonly allowsOversized: boolean;
+  readonly transactions: number;
+  readonly namespaces: number;
+  /** The encoding overhead per transaction and per namespace. */
+  readonly bytesPerTransaction: number;
+  readonly bytesPerNamespace: number;
+}
+
+/** How much of the next block each lease may use. */
+export interface Allowances {
+  /** The header time of the block. */
+  readonly nowMs: bigint;
+  /** Bytes by source. */
+  readonly bytes: ReadonlyMap<string, number>;
+}
+
+const NO_LEASES: Allowances = { nowMs: 0n, bytes: new Map() };
+
+interface Turn {
+  readonly source: string;
+  /** Pending bytes. */
+  readonly bytes: number;
+  readonly waiting: Iterator<Entry>;
+  deficit: number;
+  skipped: number;
+  head: Entry | undefined;
+}
+
+/** How many bytes a queue may add in each round. This is much less than a block, and much more than a usual transaction. */
+const QUANTUM_BYTES = 8 * 1024;
+/** A queue's turn ends after this many transactions whose namespace has no room in the block. */
+export const SKIPPED_MAX = 1_024;
+
+/**
+ * MEM-1: selects the transactions for the next block. Leases come first, up to their allowances (LEASE-8). The
+ * remaining space is shared equally among the queues by deficit round robin (Shreedhar and Varghese, SIGCOMM 1995), and
+ * the oldest transaction is always included. A transaction costs its bytes plus its share of the block's transaction
+ * and namespace limits, so tiny transactions cannot exhaust those limits. `excluded` contains the transactions in
+ * unfinalized ancestors.
+ */
+export function select(
+  pool: Mempool,
+  room: Room,
+  excluded: ReadonlySet<string>,
+  allowances = NO_LEASES,
+): HashedTransaction[] {
+  if (room.transactions === 0 || room.namespaces === 0) return [];
+  const next = (turn: Pick<Turn, "waiting">): Entry | undefined => {
+    for (;;) {
+      const result = turn.waiting.next();
+      if (result.done === true) return undefined;
+      if (!excluded.has(result.value.key)) return result.value;
+    }
+  };
+  const turns = [...pool.queues].map(([source, { entries, bytes }]): Turn => {
+    const waiting = entries.values();
+    return { source, bytes, waiting, deficit: 0, skipped: 0, head: next({ waiting }) };
+  });
+  const block = new Selection(room);
+  takeLeased(turns, block, allowances, next);
+  let ring = turns.filter(({ head }) => head !== undefined).sort(byArrival);
+  const [longest] = ring;
+  if (longest?.head !== undefined) {
+    longest.deficit -= block.costOf(longest.head);
+    const mayExceed = room.allowsOversized || longest.head.transaction.envelope.length <= room.bytes;
+    longest.head = block.take(longest.head, mayExceed) === "taken" ? next(longest) : undefined;
+  }
+  while (ring.length > 0) {
+    for (const turn of ring) {
+      turn.deficit += QUANTUM_BYTES;
+      while (turn.head !== undefined && block.costOf(turn.head) <= turn.deficit) {
+        turn.deficit -= block.costOf(turn.head);
+        const outcome = block.take(turn.head, false);
+        if (outcome === "no-namespace") turn.skipped += 1;
+        // If the head of a queue does not fit, the rest of that queue waits behind it.
+        turn.head = outcome === "full" || turn.skipped > SKIPPED_MAX ? undefined : next(turn);
+      }
+    }
+    ring = ring.filter((turn) => turn.head !== undefined);
+  }
+  return block.taken.sort((a, b) => a.sequence - b.sequence).map((entry) => entry.transaction);
+}
+
+function byArrival(a: Turn, b: Turn): number {
+  return (a.head?.sequence ?? 0) - (b.head?.sequence ?? 0);
+}
+
+/**
+ * A lease with any allowance left may add its next transaction, however long it is, so that a small lease is never stuck. If the
+ * allowances exceed the block, they are reduced by the same factor.
+ */
+function takeLeased(
+  turns: readonly Turn[],
+  block: Selection,
+  { nowMs, bytes }: Allowances,
+  next: (turn: Turn) => Entry | undefined,
+): void {
+  const leased = turns.filter(({ source }) => bytes.has(source)).sort(byArrival);
+  const wanted = leased.reduce((sum, turn) => sum + Math.min(turn.bytes, bytes.get(turn.source) ?? 0), 0);
+  const part = Math.min(1, block.room.bytes / wanted);
+  for (const turn of leased) {
+    let left = (bytes.get(turn.source) ?? 0) * part;
+    while (left > 0 && turn.head !== undefined && turn.head.leasedUntilMs > nowMs) {
+      const outcome = block.take(turn.head, true);
+      if (outcome === "full") return;
+      if (outcome === "no-namespace") break;
+      left -= Math.max(turn.head.transaction.envelope.length, block.costOfPlace(turn.head));
+      turn.head = next(turn);
+    }
+  }
+}
+
+/** The transactions that were selected so far. */
+class Selection {
+  readonly taken: Entry[] = [];
+  readonly room: Room;
+  readonly #namespaces = new Set<NamespaceId>();
+  /** INDEX-4: the number of transactions in the indexed namespace. */
+  #listed = 0;
+  #bytes = 0;
+  /** Like `#bytes`, but excluding transactions larger than `room.bytes`. */
+  #sharedBytes = 0;
+
+  constructor(room: Room) {
+    this.room = room;
+  }
+
+  costOf(entry: Entry): number {
+    const { transaction } = entry;
+    const { bytes, transactions, namespaces } = this.room;
+    const opened = this.#namespaces.has(transaction.namespace) ? 0 : bytes / namespaces;
+    return transaction.envelope.length + bytes / transactions + opened + this.costOfPlace(entry);
+  }
+
+  /** INDEX-4: a block has few slots for indexed transactions, so each slot costs a proportional share of the block. */
+  costOfPlace({ transaction }: Entry): number {
+    return transaction.namespace === HandoverIndex.LISTED ? this.room.bytes / HandoverIndex.LISTED_MAX : 0;
+  }
+
+  /** Adds a transaction if there is room. With `mayExceed`, the block may be up to `room.firstBytes` long. */
+  take(entry: Entry, mayExceed: boolean): "taken" | "full" | "no-namespace" {
+    const { namespace, envelope } = entry.transaction;
+    const opens = this.#namespaces.has(namespace) ? 0 : 1;
+    const lists = namespace === HandoverIndex.LISTED ? 1 : 0;
+    if (this.#namespaces.size + opens > this.room.namespaces) return "no-namespace";
+    if (this.#listed + lists > HandoverIndex.LISTED_MAX) return "no-namespace";
+    const { bytesPerTransaction, bytesPerNamespace, transactions, firstBytes } = this.room;
+    const added = envelope.length + bytesPerTransaction + opens * bytesPerNamespace;
+    const isFull = this.#bytes + added > firstBytes || (!mayExceed && this.#sharedBytes + added > this.room.bytes);
+    if (isFull || this.taken.length >= transactions) return "full";
+    this.#bytes += added;
+    this.#listed += lists;
+    if (envelope.length <= this.room.bytes) this.#sharedBytes += added;
+    this.#namespaces.add(namespace);
+    this.taken.push(entry);
+    return "taken";
+  }
+}

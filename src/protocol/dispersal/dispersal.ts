@@ -1,0 +1,156 @@
+import { hashFromBytes, type Hash } from "../../base/crypto/hash.ts";
+import * as Merkle from "../../base/crypto/merkle.ts";
+import { assert } from "../../base/runtime/assert.ts";
+import { completeShards, encodeParity } from "./reedSolomon.ts";
+import { shardsOfSeat, type ShardLayout } from "./shardLayout.ts";
+
+/** A payload that was split into shards, with the tree that commits to them. */
+export interface Dispersal {
+  readonly layout: ShardLayout;
+  /** The `payload` field of the header. */
+  readonly commitment: Hash;
+  readonly payloadLengthBytes: number;
+  /** All shards in one array: data shards first, then parity shards. */
+  readonly shards: Uint8Array;
+  readonly tree: Merkle.Tree;
+}
+
+export interface Shard {
+  readonly index: number;
+  readonly bytes: Uint8Array;
+  /** Inclusion proof under the commitment, from the leaf upwards. */
+  readonly proof: readonly Uint8Array[];
+}
+
+/**
+ * Shards of one block, as sent on the wire. The commitment covers the payload length, so a wrong length fails every
+ * proof.
+ */
+export interface ShardSet {
+  readonly payloadLengthBytes: number;
+  readonly shards: readonly Shard[];
+}
+
+/** Why a shard does not belong to a block. */
+export type ShardFault =
+  | { readonly code: "shard-number"; readonly given: number; readonly total: number }
+  | { readonly code: "shard-length"; readonly given: number; readonly expected: number }
+  | { readonly code: "shard-proof"; readonly index: number };
+
+/** A tree over at most 255 shards has eight levels. */
+export const SHARD_PROOF_LENGTH_MAX = 8;
+
+/** DA-2: ceil(max(length, 1) / k), so that even an empty payload has shards. */
+export function shardLength(payloadLengthBytes: number, needed: number): number {
+  return Math.ceil(Math.max(payloadLengthBytes, 1) / needed);
+}
+
+/** DA-2: splits a payload into k zero-padded data shards, adds parity shards, and commits to them and the length. */
+export function disperse(payload: Uint8Array, layout: ShardLayout): Dispersal {
+  const shards = new Uint8Array(shardLength(payload.length, layout.needed) * layout.total);
+  shards.set(payload);
+  encodeParity(shards, layout.needed, layout.total);
+  return commitTo(shards, payload.length, layout, new Map());
+}
+
+/** `known` contains leaf hashes that have already been computed. */
+function commitTo(
+  shards: Uint8Array,
+  payloadLengthBytes: number,
+  layout: ShardLayout,
+  known: ReadonlyMap<number, Uint8Array>,
+): Dispersal {
+  const leafHashes = Array.from({ length: layout.total }, (_, index) => {
+    return known.get(index) ?? Merkle.leafHash(bytesOf(shards, layout, index));
+  });
+  const tree = Merkle.tree(leafHashes);
+  const commitment = commitmentOf(payloadLengthBytes, Merkle.rootOf(tree));
+  return { layout, commitment, payloadLengthBytes, shards, tree };
+}
+
+function commitmentOf(payloadLengthBytes: number, root: Uint8Array): Hash {
+  return hashFromBytes(Merkle.sizedRoot(BigInt(payloadLengthBytes), root));
+}
+
+function bytesOf(shards: Uint8Array, { total }: ShardLayout, index: number): Uint8Array {
+  const length = shards.length / total;
+  return shards.subarray(index * length, (index + 1) * length);
+}
+
+/** The payload of a dispersal, without a copy. */
+export function payloadOf({ shards, payloadLengthBytes }: Dispersal): Uint8Array {
+  return shards.subarray(0, payloadLengthBytes);
+}
+
+/** One shard with its proof, without a copy. */
+export function shardAt({ shards, layout, tree }: Dispersal, index: number): Shard {
+  assert(index >= 0 && index < layout.total, `shard ${String(index)} must exist`);
+  return { index, bytes: bytesOf(shards, layout, index), proof: Merkle.proof(tree, index) };
+}
+
+/** The shards that a seat receives, and sends to everyone with its `notarize`. */
+export function shardsFor(dispersal: Dispersal, seat: number): ShardSet {
+  return {
+    payloadLengthBytes: dispersal.payloadLengthBytes,
+    shards: shardsOfSeat(dispersal.layout, seat).map((index) => shardAt(dispersal, index)),
+  };
+}
+
+/** Verified shards of one block, from which its payload will be rebuilt. */
+export interface Collection {
+  readonly commitment: Hash;
+  readonly layout: ShardLayout;
+  payloadLengthBytes: number;
+  readonly shards: Map<number, { readonly shard: Shard; readonly leafHash: Uint8Array }>;
+}
+
+export function createCollection(commitment: Hash, layout: ShardLayout): Collection {
+  return { commitment, layout, payloadLengthBytes: 0, shards: new Map() };
+}
+
+/** DA-3: adds a shard if it has the right length and its proof matches the commitment. Otherwise, returns the fault. */
+export function addShard(collection: Collection, payloadLengthBytes: number, shard: Shard): ShardFault | undefined {
+  const { commitment, layout, shards } = collection;
+  const { index, bytes, proof } = shard;
+  if (shards.has(index)) return undefined;
+  if (index >= layout.total) return { code: "shard-number", given: index, total: layout.total };
+  const expected = shardLength(payloadLengthBytes, layout.needed);
+  if (bytes.length !== expected) return { code: "shard-length", given: bytes.length, expected };
+  const leafHash = Merkle.leafHash(bytes);
+  const root = Merkle.rootFromProof(leafHash, BigInt(index), BigInt(layout.total), proof);
+  if (root === undefined || commitmentOf(payloadLengthBytes, root) !== commitment)
+    return { code: "shard-proof", index };
+  collection.payloadLengthBytes = payloadLengthBytes;
+  shards.set(index, { shard, leafHash });
+  return undefined;
+}
+
+/** `bad-encoding` means that the leader committed to shards that do not encode any payload. */
+export type Rebuilt =
+  | { readonly outcome: "payload"; readonly dispersal: Dispersal }
+  | { readonly outcome: "bad-encoding"; readonly rebuilt: Hash; readonly committed: Hash }
+  | { readonly outcome: "pending"; readonly held: number; readonly needed: number };
+
+/**
+ * DA-4: rebuilds the payload from any k shards. The commitment covers every shard, so either they form one codeword and
+ * any k of them yield the same payload, or no choice of k matches the commitment.
+ */
+export function rebuild({ layout, shards, payloadLengthBytes, commitment }: Collection): Rebuilt {
+  const { needed, total } = layout;
+  if (shards.size < needed) return { outcome: "pending", held: shards.size, needed };
+  const length = shardLength(payloadLengthBytes, needed);
+  const all = new Uint8Array(length * total);
+  const known = new Map<number, Uint8Array>();
+  for (const [index, { shard, leafHash }] of [...shards].sort(([a], [b]) => a - b).slice(0, needed)) {
+    all.set(shard.bytes, index * length);
+    known.set(index, leafHash);
+  }
+  completeShards(all, needed, total, (index) => known.has(index));
+  const hasPadding = all.subarray(payloadLengthBytes, needed * length).every((byte) => byte === 0);
+  // DA-2: the padding must be zero. If it is not, re-encoding the payload yields a different commitment.
+  const dispersal = hasPadding
+    ? commitTo(all, payloadLengthBytes, layout, known)
+    : disperse(all.subarray(0, payloadLengthBytes), layout);
+  if (dispersal.commitment === commitment) return { outcome: "payload", dispersal };
+  return { outcome: "bad-encoding", rebuilt: dispersal.commitment, committed: commitment };
+}
