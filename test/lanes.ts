@@ -8,6 +8,8 @@ export interface Step {
   readonly name: string;
   /** The arguments to Node. */
   readonly args: readonly string[];
+  /** Added to the environment that all steps share. */
+  readonly env?: NodeJS.ProcessEnv;
   /** If a build fails, the rest of its lane and all later stages are skipped. Failed tests skip nothing. */
   readonly isBuild?: boolean;
 }
@@ -70,7 +72,11 @@ async function runLane(lane: Lane, hasTerminal: boolean, surroundings: Surroundi
 async function runStep(step: Step, hasTerminal: boolean, { cwd, env, signal }: Surroundings): Promise<Result> {
   const startMs = systemClock.monotonicMs();
   const target = hasTerminal ? "inherit" : "pipe";
-  const child = spawn(process.execPath, step.args, { cwd, env, stdio: ["ignore", target, target] });
+  const child = spawn(process.execPath, step.args, {
+    cwd,
+    env: { ...env, ...step.env },
+    stdio: ["ignore", target, target],
+  });
   let output = "";
   for (const stream of [child.stdout, child.stderr]) {
     stream?.setEncoding("utf8").on("data", (text: string) => (output = (output + text).slice(-OUTPUT_CHARACTERS_MAX)));

@@ -25,7 +25,12 @@ function pathsIn(...groups: readonly Group[]): readonly string[] {
   return files.filter(({ group }) => groups.includes(group)).map(({ path }) => path);
 }
 
-const compile: Step = { name: "compile the contracts", args: ["deploy/build.ts"], isBuild: true };
+const compile: Step = {
+  name: "compile the contracts",
+  args: ["deploy/build.ts"],
+  env: { NODE_OPTIONS: `${process.env["NODE_OPTIONS"] ?? ""} --import=${import.meta.resolve("./fasterSolc.ts")}` },
+  isBuild: true,
+};
 const buildPage: Step = { name: "build the page", args: ["page/build.ts"], isBuild: true };
 const mocha: Step = {
   name: "contract tests",

@@ -46,6 +46,6 @@ export function findTestFiles(): readonly TestFile[] {
     .sort()
     .map((path) => {
       const text = readFileSync(join(ROOT, path), "utf8");
-      return { path, group: groupOf(path, text), hasCampaign: text.includes("campaignSize(") };
+      return { path, group: groupOf(path, text), hasCampaign: /\bcampaignSize[(<]/.test(text) };
     });
 }

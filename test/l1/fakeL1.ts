@@ -1,7 +1,9 @@
 import { createServer, type Server } from "node:http";
+import { setImmediate, setTimeout as sleep } from "node:timers/promises";
 
 import { fromHex, toHex } from "../../src/base/codec/hex.ts";
 import { keccak256, keccakHash, toHash, type Hash } from "../../src/base/crypto/hash.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
 import { systemClock } from "../../src/base/runtime/clock.ts";
 import { contractInterface, type ContractName } from "../../src/l1/contracts.ts";
 import type { AddressBook } from "../../src/l1/deployment/addressBook.ts";
@@ -60,6 +62,9 @@ export interface FakeEndpoint {
   readonly asked: Map<string, number>;
 }
 
+/** A request over HTTP costs several times as much, which matters to tests that make thousands. */
+export type Transport = "HTTP" | "in process";
+
 /** Each event is in a transaction of its own. */
 const at = (index: number): object => ({ transactionIndex: hex(index), logIndex: hex(index) });
 const hex = (value: bigint | number): string => `0x${value.toString(16)}`;
@@ -68,12 +73,18 @@ const hex = (value: bigint | number): string => `0x${value.toString(16)}`;
 export class FakeL1 {
   readonly #logs = new Map<bigint, Log[]>();
   #events: FakeEvent[] = [];
+  readonly #transport: Transport;
   readonly #servers: Server[] = [];
+  readonly #inProcess = new Map<string, FakeEndpoint>();
   /** The block numbers at which reorgs started. */
   readonly #forks: bigint[] = [];
   head = 0n;
   /** Blocks between the newest and the finalized one. */
   depth = 0n;
+
+  constructor(transport: Transport = "HTTP") {
+    this.#transport = transport;
+  }
 
   /** The finalized block. */
   get final(): bigint {
@@ -183,24 +194,27 @@ export class FakeL1 {
     );
   }
 
+  /** Replaces the global `fetch` if the transport is "in process". */
+  readonly fetch = async (url: string | URL, { body: request }: { readonly body: string }): Promise<Response> => {
+    const endpoint = expectPresent(this.#inProcess.get(new URL(url).href), "an endpoint in this process");
+    const { body, ...head } = this.#respond(endpoint, request);
+    await (endpoint.delayMs === 0 ? setImmediate() : sleep(endpoint.delayMs));
+    return new Response(body, head);
+  };
+
   async endpoint(behave: Behaviour = () => undefined): Promise<FakeEndpoint> {
     const endpoint = { url: "", behave, delayMs: 0, asked: new Map<string, number>() };
+    if (this.#transport === "in process") {
+      endpoint.url = `http://endpoint-${String(this.#inProcess.size)}.invalid/`;
+      this.#inProcess.set(endpoint.url, endpoint);
+      return endpoint;
+    }
     const server = createServer((request, response) => {
       const chunks: Buffer[] = [];
       request.on("data", (chunk: Buffer) => chunks.push(chunk));
       request.on("end", () => {
-        const { id, method, params } = JSON.parse(Buffer.concat(chunks).toString()) as {
-          readonly id: number;
-          readonly method: string;
-          readonly params: readonly unknown[];
-        };
-        endpoint.asked.set(method, (endpoint.asked.get(method) ?? 0) + 1);
-        const truth = (): unknown => this.answer(method, params);
-        const reply = endpoint.behave(method, params, truth) ?? { result: truth() };
-        const { status = 200, headers = {}, body, ...answer } = reply;
-        setTimeout(() => {
-          response.writeHead(status, headers).end(body ?? JSON.stringify({ jsonrpc: "2.0", id, ...answer }));
-        }, endpoint.delayMs);
+        const { status, headers, body } = this.#respond(endpoint, Buffer.concat(chunks).toString());
+        setTimeout(() => response.writeHead(status, headers).end(body), endpoint.delayMs);
       });
     });
     this.#servers.push(server);
@@ -215,6 +229,19 @@ export class FakeL1 {
       server.closeAllConnections();
       server.close();
     }
+  }
+
+  #respond(endpoint: FakeEndpoint, request: string): Required<Pick<Reply, "status" | "headers" | "body">> {
+    const { id, method, params } = JSON.parse(request) as {
+      readonly id: number;
+      readonly method: string;
+      readonly params: readonly unknown[];
+    };
+    endpoint.asked.set(method, (endpoint.asked.get(method) ?? 0) + 1);
+    const truth = (): unknown => this.answer(method, params);
+    const reply = endpoint.behave(method, params, truth) ?? { result: truth() };
+    const { status = 200, headers = {}, body, ...answer } = reply;
+    return { status, headers, body: body ?? JSON.stringify({ jsonrpc: "2.0", id, ...answer }) };
   }
 
   #blockOf(hash: string): unknown {

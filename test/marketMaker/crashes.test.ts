@@ -4,7 +4,7 @@ import { campaignSize } from "../support/campaignSize.ts";
 import { runCampaign } from "./campaign.ts";
 
 /** Run a thousand seeds after changing the market maker. */
-const SEEDS = Number(process.env["CREMA_SWAP_SEEDS"] ?? campaignSize({ short: 4, full: 20 }));
+const SEEDS = Number(process.env["CREMA_SWAP_SEEDS"] ?? campaignSize({ short: 2, full: 20 }));
 
 it(
   "SWAP-3, SWAP-4: however often the market maker is killed, no swap ends halfway or stays open, and it loses no money",

@@ -1,6 +1,8 @@
 import {
   appendFileSync,
+  cpSync,
   mkdirSync,
+  mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
@@ -8,10 +10,11 @@ import {
   truncateSync,
   writeFileSync,
 } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 import { ClassicLevel } from "classic-level";
-import { describe, expect, it } from "vitest";
+import { afterAll, describe, expect, it } from "vitest";
 
 import { hashBytes } from "../../src/base/crypto/hash.ts";
 import { expectPresent } from "../../src/base/runtime/assert.ts";
@@ -25,10 +28,22 @@ import { recordOf, storeSwaps } from "./storedSwaps.ts";
 /** The first five end up in a table, and the others in the log. */
 const NONCES = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9];
 
+const originals = new Map<typeof openDiskStore, string>();
+afterAll(() => {
+  for (const original of originals.values()) rmSync(original, { recursive: true });
+});
+
+/** Filling a store takes longer than most tests, so each of them gets a copy. */
 async function filled(open: typeof openDiskStore): Promise<string> {
+  let original = originals.get(open);
+  if (original === undefined) {
+    original = mkdtempSync(join(tmpdir(), "crema-swaps-"));
+    originals.set(open, original);
+    await storeSwaps(open(original), NONCES.slice(0, 5));
+    await storeSwaps(open(original), NONCES.slice(5));
+  }
   const folder = temporaryFolder();
-  await storeSwaps(open(folder), NONCES.slice(0, 5));
-  await storeSwaps(open(folder), NONCES.slice(5));
+  cpSync(original, folder, { recursive: true });
   return folder;
 }
 

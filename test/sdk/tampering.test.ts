@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Height, NamespaceId, SdkError, TimeoutError, type Client, type Hash } from "../../src/sdk/index.ts";
 import { replaying, startCluster, tampering, type Cluster } from "./cluster.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
+import { campaignSize } from "../support/campaignSize.ts";
 
 /**
  * Simulates a lying endpoint. For each response that the SDK verifies, every JSON value is mutated in each of the ways below, one
@@ -11,6 +12,9 @@ import * as Transaction from "../../src/protocol/Transaction.ts";
 
 const NAMESPACE = NamespaceId(4242n);
 const OTHERS = [NamespaceId(7n), NamespaceId(5353n), NamespaceId(9999n)];
+
+/** The short run tells every fifth lie. Most values have four or seven, so the kinds of lies take turns. */
+const STRIDE = campaignSize({ short: 5, full: 1 });
 
 type Path = readonly (string | number)[];
 
@@ -102,25 +106,30 @@ const isProvable = (lie: string): boolean => !lie.startsWith("newest = ");
 /** Runs `use` against every mutation of the responses matching `fits`. Returns the total, and the mutations that were accepted. */
 async function tellAll(
   fits: RegExp,
-  use: (client: Client) => Promise<unknown>,
+  use: (client: Client, signal: AbortSignal) => Promise<unknown>,
 ): Promise<{ told: number; believed: string[] }> {
   let original: unknown;
-  const options = { openStream: null, limits: { submitTimeoutMs: 0, pollMs: 5, outageTimeoutMs: 0 } };
+  const options = { openStream: null, limits: { submitTimeoutMs: 0, pollMs: 50, outageTimeoutMs: 0 } };
   const honest = await cluster.client({ ...options, fetch: tampering(fits, (json) => (original = json)) });
-  await use(honest);
+  await use(honest, new AbortController().signal);
   const believed: string[] = [];
-  let told = 0;
+  let [possible, told] = [0, 0];
   for (const path of leaves(original)) {
     for (const lie of lies(valueAt(original, path))) {
       const changed = edit(original, path, () => lie);
       if (JSON.stringify(changed) === JSON.stringify(original)) continue;
+      if (possible++ % STRIDE !== 0) continue;
       const client = await cluster.client({ ...options, fetch: replaying(fits, changed) });
       told += 1;
+      const control = new AbortController();
       try {
-        await use(client);
+        await use(client, control.signal);
         believed.push(`${path.join(".")} = ${JSON.stringify(lie ?? null).slice(0, 80)}`);
       } catch (error) {
         if (!(error instanceof SdkError)) throw error;
+      } finally {
+        // A client whose block was withheld would keep polling for as long as this worker lives.
+        control.abort();
       }
     }
   }
@@ -136,7 +145,7 @@ describe("an endpoint that lies about one value", () => {
         throw new Error("expected a final transaction");
     });
     expect(answer.believed).toEqual([]);
-    expect(answer.told).toBeGreaterThan(150);
+    expect(answer.told).toBeGreaterThan(150 / STRIDE);
   });
 
   it("SDK-3, LC-15: cannot forge a confirmation through the history of a later block", async () => {
@@ -144,12 +153,12 @@ describe("an endpoint that lies about one value", () => {
       if ((await client.confirmation(NAMESPACE, hash)) === undefined) throw new Error("is final");
     });
     expect(answer.believed).toEqual([]);
-    expect(answer.told).toBeGreaterThan(150);
+    expect(answer.told).toBeGreaterThan(150 / STRIDE);
   });
 
   it("SDK-4, LC-17: cannot hide, add, change or reorder anything in a followed namespace", async () => {
-    const answer = await tellAll(/blocks$/, async (client) => {
-      const following = client.follow(NAMESPACE, { from: Height(0n) });
+    const answer = await tellAll(/blocks$/, async (client, signal) => {
+      const following = client.follow(NAMESPACE, { from: Height(0n), signal });
       for (let height = 0n; height <= 4n; height++) {
         const { value } = await within(following.next());
         if (value === undefined || value.header.height !== height) throw new Error("a block is missing");
@@ -157,13 +166,13 @@ describe("an endpoint that lies about one value", () => {
       await following.return();
     });
     expect(answer.believed.filter(isProvable)).toEqual([]);
-    expect(answer.told).toBeGreaterThan(400);
+    expect(answer.told).toBeGreaterThan(400 / STRIDE);
   });
 
   it("SDK-4: cannot pretend that an absent namespace holds something, or hide one among its neighbours", async () => {
     for (const absent of [1n, 6000n]) {
-      const answer = await tellAll(/blocks$/, async (client) => {
-        const following = client.follow(NamespaceId(absent), { from: Height(2n) });
+      const answer = await tellAll(/blocks$/, async (client, signal) => {
+        const following = client.follow(NamespaceId(absent), { from: Height(2n), signal });
         const { value } = await within(following.next());
         if (value?.transactions.length !== 0) throw new Error("expected no transactions");
         await following.return();
@@ -173,8 +182,8 @@ describe("an endpoint that lies about one value", () => {
   });
 
   it("SDK-5: cannot forge, skip or reorder blocks that are watched", async () => {
-    const use = async (client: Client): Promise<void> => {
-      const watching = client.watch({ from: Height(1n) });
+    const use = async (client: Client, signal: AbortSignal): Promise<void> => {
+      const watching = client.watch({ from: Height(1n), signal });
       for (let height = 1n; height <= 4n; height++) {
         const { value } = await within(watching.next());
         if (value === undefined || value.header.height !== height) throw new Error("a block is missing");
@@ -203,6 +212,6 @@ describe("an endpoint that lies about one value", () => {
     });
     // The SDK ignores this field, and verifies the proof against the requested namespace.
     expect(answer.believed.filter((lie) => !lie.startsWith("namespace = "))).toEqual([]);
-    expect(answer.told).toBeGreaterThan(150);
+    expect(answer.told).toBeGreaterThan(150 / STRIDE);
   });
 });

@@ -6,6 +6,7 @@ import { brokenSource } from "./breakRules.ts";
 import { runScenario } from "./scenario.ts";
 
 const SEEDS = campaignSize({ short: 2, full: 8 });
+const SCENARIO = campaignSize({ short: { faultsMs: 3_000 }, full: {} });
 /** Seeds in which committee 1 forks the chain and a newer committee resumes it. */
 const RESUMED_SEEDS = campaignSize({ short: [36n], full: [36n, 38n, 39n] });
 
@@ -13,7 +14,7 @@ describe("simulation", () => {
   it(`${String(SEEDS)} seeds satisfy every invariant, and none stalls`, { timeout: 120_000 }, async () => {
     const seeds = Array.from({ length: SEEDS }, (_, index) => BigInt(index) + 1n);
     for (const seed of seeds) {
-      const { violations, isStalled, blocks } = await runScenario(seed);
+      const { violations, isStalled, blocks } = await runScenario(seed, SCENARIO);
       expect(violations, `seed ${String(seed)}`).toEqual([]);
       expect(isStalled, `seed ${String(seed)} stalled`).toBe(false);
       expect(blocks, `seed ${String(seed)}`).toBeGreaterThan(0);

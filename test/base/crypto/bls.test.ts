@@ -20,6 +20,7 @@ import { nobleBls } from "../../../src/base/crypto/blsNoble.ts";
 import { DECODED_KEYS_MAX, cachedDecoder } from "../../../src/base/crypto/decodedKeys.ts";
 import { IDENTITY, OUTSIDE_SUBGROUP } from "../../protocol/lightclient/invalidSignatures.ts";
 import { hasVectors, readVectors } from "../../vectors/published.ts";
+import { campaignSize } from "../../support/campaignSize.ts";
 
 const native = await createNativeBls();
 const { verifyAggregate } = await createWasmBls();
@@ -203,7 +204,7 @@ describe("the implementations agree", () => {
         expect(signatureFromL1(native.signatureToL1(signed)!)).toEqual(signed);
         expect(nobleBls.signatureToL1(signed)).toEqual(native.signatureToL1(signed));
       }),
-      { numRuns: 12 },
+      { numRuns: campaignSize({ short: 3, full: 12 }) },
     );
   });
 
@@ -222,7 +223,7 @@ describe("the implementations agree", () => {
           expect(bls.verifiedSum(keys, digest(8), all)).toBeUndefined();
         }
       }),
-      { numRuns: 4 },
+      { numRuns: campaignSize({ short: 1, full: 4 }) },
     );
   });
 
@@ -237,7 +238,7 @@ describe("the implementations agree", () => {
           expect(bls.verify(badKey, digest(1), signature)).toBe(false);
         }
       }),
-      { numRuns: 60 },
+      { numRuns: campaignSize({ short: 12, full: 60 }) },
     );
   });
 

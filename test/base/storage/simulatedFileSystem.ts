@@ -19,6 +19,7 @@ interface SimulatedFile {
 }
 
 function applyChange(content: Uint8Array, change: Change): Uint8Array {
+  if (change.kind === "write" && change.position === content.length) return append(content, change.bytes);
   const size =
     change.kind === "truncate" ? change.size : Math.max(content.length, change.position + change.bytes.length);
   const out = new Uint8Array(size);
@@ -29,6 +30,20 @@ function applyChange(content: Uint8Array, change: Change): Uint8Array {
 
 function contentOf(file: SimulatedFile): Uint8Array {
   return file.changes.reduce(applyChange, file.durable);
+}
+
+/** How much of each growing file's buffer is in use. Views of that part stay valid, because it never changes. */
+const usedBytes = new WeakMap<ArrayBufferLike, number>();
+
+/** Appends in place if possible. Copying the whole file for each write would make a long log take quadratic time. */
+function append(content: Uint8Array, bytes: Uint8Array): Uint8Array {
+  const size = content.length + bytes.length;
+  const hasRoom = usedBytes.get(content.buffer) === content.length && size <= content.buffer.byteLength;
+  const out = new Uint8Array(hasRoom ? content.buffer : new ArrayBuffer(2 * size), 0, size);
+  if (!hasRoom) out.set(content);
+  out.set(bytes, content.length);
+  usedBytes.set(out.buffer, size);
+  return out;
 }
 
 /** What a power loss can do to an unsynced write. */
@@ -89,12 +104,12 @@ export class SimulatedDisk {
   }
 
   content(path: string): Uint8Array {
-    return contentOf(this.#file(path));
+    return contentOf(this.#file(path)).slice();
   }
 
   /** Modifies a file directly, bypassing the file system. */
   overwrite(path: string, content: Uint8Array): void {
-    Object.assign(this.#file(path), { durable: content, changes: [] });
+    Object.assign(this.#file(path), { durable: Uint8Array.from(content), changes: [] });
   }
 
   /** Copies a directory like a backup tool: the bytes are the same, but the file identities differ. */

@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 
 import { toHash } from "../../../src/base/crypto/hash.ts";
 import { systemClock } from "../../../src/base/runtime/clock.ts";
@@ -21,21 +21,27 @@ import {
   type Dropping,
   type FakeEndpoint,
   type LogFilter,
+  type Transport,
 } from "../fakeL1.ts";
 import { TRUST_PERIOD } from "../fakeState.ts";
+import { campaignSize } from "../../support/campaignSize.ts";
 
 const hashOf = (byte: string): ReturnType<typeof toHash> => toHash(`0x${byte.repeat(32)}`);
+
+const TRANSPORT = campaignSize<Transport>({ short: "in process", full: "HTTP" });
 
 let l1: FakeL1;
 let endpoint: FakeEndpoint;
 let folder: string;
 beforeEach(async () => {
-  l1 = new FakeL1();
+  l1 = new FakeL1(TRANSPORT);
+  if (TRANSPORT === "in process") vi.stubGlobal("fetch", l1.fetch);
   l1.emit("L1LightClient", "CheckpointAdvanced", [0, hashOf("00")]);
   endpoint = await l1.endpoint();
   folder = mkdtempSync(join(tmpdir(), "crema-l1-"));
 });
 afterEach(() => {
+  vi.unstubAllGlobals();
   l1.close();
   rmSync(folder, { recursive: true, force: true });
 });

@@ -1,24 +1,29 @@
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 
 import { contractInterface } from "../../../src/l1/contracts.ts";
 import type { L1Client } from "../../../src/l1/rpc/l1Client.ts";
 import { isL1Unavailable } from "../../../src/l1/rpc/l1Errors.ts";
 import { inRanges, RANGE_BLOCKS_MAX, RangeSize } from "../../../src/l1/rpc/ranges.ts";
-import { book, connectTo, FakeL1, rangeLimit, type Reply } from "../fakeL1.ts";
+import { book, connectTo, FakeL1, rangeLimit, type Reply, type Transport } from "../fakeL1.ts";
+import { campaignSize } from "../../support/campaignSize.ts";
 
 const topics = [contractInterface("StakeTable").getEvent("ValidatorRegistered")?.topicHash ?? ""];
 const events = [{ address: book.stakeTable, topics }];
-const IDS = Array.from({ length: 40 }, (_, index) => index + 1);
+const IDS = Array.from({ length: campaignSize({ short: 20, full: 40 }) }, (_, index) => index + 1);
+
+const TRANSPORT = campaignSize<Transport>({ short: "in process", full: "HTTP" });
 
 let l1: FakeL1;
 beforeEach(() => {
-  l1 = new FakeL1();
+  l1 = new FakeL1(TRANSPORT);
+  if (TRANSPORT === "in process") vi.stubGlobal("fetch", l1.fetch);
   for (const id of IDS) {
     l1.mine(99);
     l1.register(id);
   }
 });
 afterEach(() => {
+  vi.unstubAllGlobals();
   l1.close();
 });
 

@@ -33,11 +33,14 @@ import type * as Committee from "../../../src/protocol/Committee.ts";
 import * as Genesis from "../../../src/protocol/Genesis.ts";
 import { CommitteeId, Epoch, Height, ValidatorId } from "../../../src/protocol/scalars.ts";
 import { writeLongChain } from "../../bench/longChain.ts";
+import { campaignSize } from "../../support/campaignSize.ts";
 import { seededRandom } from "../../support/seededRandom.ts";
 import { config, domain } from "../engine/support/fourMembers.ts";
 
 const directories: string[] = [];
 const BLOCKS = 60;
+/** The short run takes every third file, starting at a different one for each kind of damage. */
+const STRIDE = campaignSize({ short: 3, full: 1 });
 const EVERYTHING = { start: Uint8Array.of(0), end: Uint8Array.of(255) };
 
 function temporary(): string {
@@ -185,7 +188,8 @@ describe("damaged files", () => {
       statSync(join(sound, name)).isFile(),
     );
     expect(files.join()).toMatch(/(?=.*\.ldb)(?=.*\.log)(?=.*\.payloads)(?=.*\.wal)(?=.*lock.CURRENT)/);
-    for (const name of files) {
+    const turn = Object.values(DAMAGE).indexOf(damage);
+    for (const name of files.filter((_name, index) => (index + turn) % STRIDE === 0)) {
       const copy = copyOf(sound);
       damage(join(copy, name), random.fraction());
       const { height, rows, payloads } = await use(copy);

@@ -18,6 +18,7 @@ import {
   readKeyFile,
   readPasswordFile,
   SCRYPT_PARALLEL_MAX,
+  type KeyDerivation,
 } from "../../../src/base/program/keystore.ts";
 import { systemRandom } from "../../../src/base/runtime/random.ts";
 import { nodeFileSystem } from "../../../src/base/storage/nodeFileSystem.ts";
@@ -33,6 +34,7 @@ import {
   VOTING_KEYS_MAX,
 } from "../../../src/node/signer/validatorKeys.ts";
 import { Epoch, View } from "../../../src/protocol/scalars.ts";
+import { campaignSize } from "../../support/campaignSize.ts";
 
 const bls = await createNativeBls();
 const genesis = keccakHash(Buffer.from("genesis"));
@@ -45,6 +47,10 @@ async function temporary(): Promise<string> {
 afterEach(async () => {
   for (const directory of directories.splice(0)) await rm(directory, { recursive: true });
 });
+
+/** Each use of scrypt, or of PBKDF2 at its limit, takes about a second. */
+const DERIVATIONS = campaignSize<readonly KeyDerivation[]>({ short: ["pbkdf2"], full: ["scrypt", "pbkdf2"] });
+const MANY_ROUNDS = campaignSize({ short: 1_000, full: PBKDF2_ROUNDS_MAX });
 
 const quick = { password: "pass", random: systemRandom, derivation: "pbkdf2" } as const;
 const common = { fileSystem: nodeFileSystem, genesis, bls, ...quick };
@@ -88,7 +94,7 @@ describe("key file", () => {
 
   it("KEYS-1: can be decrypted only with its password", async () => {
     const secret = systemRandom.bytes(32);
-    for (const derivation of ["scrypt", "pbkdf2"] as const) {
+    for (const derivation of DERIVATIONS) {
       const text = await encryptKey(secret, {
         ...quick,
         derivation,
@@ -109,7 +115,7 @@ describe("key file", () => {
 
   it("KEYS-2: is rejected before decryption if it needs too much memory or time", async () => {
     expect(Buffer.from(await decryptKey(pbkdf2(), EIP_PASSWORD, "x")).length).toBe(32);
-    await expect(decryptKey(pbkdf2(PBKDF2_ROUNDS_MAX), EIP_PASSWORD, "x")).rejects.toMatchObject({ fault: "password" });
+    await expect(decryptKey(pbkdf2(MANY_ROUNDS), EIP_PASSWORD, "x")).rejects.toMatchObject({ fault: "password" });
     await expect(decryptKey(pbkdf2(PBKDF2_ROUNDS_MAX + 1), "", "x")).rejects.toMatchObject({ fault: "unsupported" });
     for (const [from, to] of [
       ['"n":262144', `"n":${String(2 ** 20)}`],

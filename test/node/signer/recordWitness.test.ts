@@ -17,6 +17,7 @@ import { createSigningRecord, openSigningRecord } from "../../../src/opstack/bon
 import { Epoch, NamespaceId, View } from "../../../src/protocol/scalars.ts";
 import * as Vote from "../../../src/protocol/Vote.ts";
 import { PowerLoss, SimulatedDisk } from "../../base/storage/simulatedFileSystem.ts";
+import { campaignSize } from "../../support/campaignSize.ts";
 import { seededRandom } from "../../support/seededRandom.ts";
 
 const root = fs.mkdtempSync(join(tmpdir(), "crema-record-"));
@@ -208,8 +209,9 @@ function openAsNew(fileSystem: FileSystem): Promise<{ log: RecordLog; loaded: Aw
 
 describe("SIGN-14: the witness", () => {
   it("raises no false alarm and loses no entry, across power cuts, rotations, upgrades and rollbacks", async () => {
+    const seeds = campaignSize({ short: 60, full: 300 });
     let total = 0;
-    for (let seed = 0n; seed < 300n; seed++) {
+    for (let seed = 0n; seed < seeds; seed++) {
       const random = seededRandom(seed);
       const disk = new SimulatedDisk(random);
       const { fileSystem } = disk;
@@ -241,7 +243,7 @@ describe("SIGN-14: the witness", () => {
       expect(disk.files().filter((path) => path.endsWith(".witness"))).toHaveLength(1);
       total += acknowledged;
     }
-    expect(total).toBeGreaterThan(5_000);
+    expect(total).toBeGreaterThan((5_000 * seeds) / 300);
   });
 
   it("notices a backup of hard links that is moved back after the log has begun another segment", async () => {

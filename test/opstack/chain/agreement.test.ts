@@ -6,7 +6,7 @@ import { campaignSize } from "../../support/campaignSize.ts";
 import { History, type Arrival, type Event } from "./history.ts";
 import { CHAIN } from "./namespace.ts";
 
-const RUNS = campaignSize({ short: 15, full: 60 });
+const RUNS = campaignSize({ short: 6, full: 60 });
 const EVENTS_MAX = 120;
 
 /** How often each event happens. */

@@ -250,10 +250,11 @@ test.for(campaignSize({ short: [1], full: [1, 2, 3] }))(
     // A leader can omit and reorder transactions at will.
     world.ledger.arrange = (waiting) => waiting.filter(() => random(3) > 0).sort(() => random(3) - 1);
     void misbehave(world, liar, random);
+    const seconds = campaignSize({ short: 12, full: 40 });
     let longestMs = 0;
     let sinceMs = world.scheduler.nowMs;
     let before = Math.min(...world.heads.slice(0, 2));
-    for (let i = 0; i < 400; i++) {
+    for (let i = 0; i < 10 * seconds; i++) {
       await world.run(0.1);
       const head = Math.min(...world.heads.slice(0, 2));
       if (head > before) sinceMs = world.scheduler.nowMs;
@@ -261,7 +262,7 @@ test.for(campaignSize({ short: [1], full: [1, 2, 3] }))(
       longestMs = Math.max(longestMs, world.scheduler.nowMs - sinceMs);
     }
     expect(longestMs).toBeLessThan(4_000);
-    expect(before).toBeGreaterThanOrEqual(38);
+    expect(before).toBeGreaterThanOrEqual(seconds - 2);
     expect(world.isConsistent).toBe(true);
   },
 );

@@ -156,7 +156,7 @@ test.for(campaignSize({ short: [1], full: [1, 2, 3, 4, 5, 6, 7, 8] }))(
         }
       }
     };
-    for (let round = 0; round < 12; round++) {
+    for (let round = 0; round < campaignSize({ short: 4, full: 12 }); round++) {
       const set = world.sets[random(3)];
       if (set === undefined) continue;
       const fault = random(4);

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { campaignSize } from "../../support/campaignSize.ts";
 import { simulate } from "./random.ts";
 
-const SEEDS = campaignSize({ short: 10, full: 50 });
+const SEEDS = campaignSize({ short: 5, full: 50 });
 
 describe("consensus under random faults", () => {
   for (const [name, options] of [
