@@ -82,7 +82,8 @@ describe("light clients on other chains", () => {
     // Accounts were funded between blocks, so the last header does not match the state.
     await world.anvil.mine();
     derivation = (async () => {
-      for (let seen = ""; !isOver; await sleep(systemClock, DERIVATION_POLL_MS)) {
+      for (let seen = ""; !isOver;) {
+        await sleep(systemClock, DERIVATION_POLL_MS);
         const hash = (await world.anvil.provider.getBlock("latest"))?.hash ?? "";
         if (hash !== seen) await Promise.all(remotes.map(async ({ l1Block }) => (await l1Block.set(hash)).wait()));
         seen = hash;

@@ -110,7 +110,7 @@ async function expectOneChain(world: World, resume: AppliedResume, height: bigin
 }
 
 describe("a forked chain", () => {
-  it("RESUME-5: continues as one chain on all nodes, from the block that L1 resumes", { timeout: 60_000 }, async () => {
+  it("RESUME-5: continues as one chain on all nodes, from the block that L1 resumes", async () => {
     const world = await forkedWorld(4n);
     const shared = await sharedHeight(world);
     const left = engineOf(world, 0);
@@ -147,7 +147,6 @@ describe("a forked chain", () => {
 
   it.each([2n, 5n, 6n])(
     "RESUME-2, RESUME-7: recovers whichever machine crashes at any moment, seed %s",
-    { timeout: 60_000 },
     async (seed) => {
       const world = await forkedWorld(4n);
       const shared = await sharedHeight(world);
@@ -186,30 +185,26 @@ describe("a forked chain", () => {
     },
   );
 
-  it(
-    "RESUME-5: is unaffected by an empty machine, or by late messages from the old branch",
-    { timeout: 60_000 },
-    async () => {
-      const world = await forkedWorld(4n, FOLLOWERS[0]);
-      const shared = await sharedHeight(world);
-      const tip = await leftTip(world);
-      world.network.isSplit = false;
-      await freeze(world, shared);
-      // The right side does not see the resume on L1, and continues the old branch.
-      world.network.isSplit = true;
-      const resume = { epoch: Epoch(tip.epoch + 2n), block: tip.hash, committee: CommitteeId(2n) };
-      for (const index of [0, 4]) expect(await decide(world, index, resume)).toBeUndefined();
-      const named = { ...resume, height: tip.height };
-      await applied(world, named);
-      await world.run(world.scheduler.nowMs + 3_000);
-      world.machines[FOLLOWERS[0]]?.restart();
-      world.network.isSplit = false;
-      await untilAbove(world, tip.height + 30n, 60_000);
-      await expectOneChain(world, named, tip.height + 20n);
-      expect(world.trace.fatal).toEqual([]);
-      expect(checkSlashable(world.trace, new Set(HONEST))).toEqual([]);
-    },
-  );
+  it("RESUME-5: is unaffected by an empty machine, or by late messages from the old branch", async () => {
+    const world = await forkedWorld(4n, FOLLOWERS[0]);
+    const shared = await sharedHeight(world);
+    const tip = await leftTip(world);
+    world.network.isSplit = false;
+    await freeze(world, shared);
+    // The right side does not see the resume on L1, and continues the old branch.
+    world.network.isSplit = true;
+    const resume = { epoch: Epoch(tip.epoch + 2n), block: tip.hash, committee: CommitteeId(2n) };
+    for (const index of [0, 4]) expect(await decide(world, index, resume)).toBeUndefined();
+    const named = { ...resume, height: tip.height };
+    await applied(world, named);
+    await world.run(world.scheduler.nowMs + 3_000);
+    world.machines[FOLLOWERS[0]]?.restart();
+    world.network.isSplit = false;
+    await untilAbove(world, tip.height + 30n, 60_000);
+    await expectOneChain(world, named, tip.height + 20n);
+    expect(world.trace.fatal).toEqual([]);
+    expect(checkSlashable(world.trace, new Set(HONEST))).toEqual([]);
+  });
 });
 
 describe("an expired chain", () => {

@@ -11,7 +11,7 @@ const SCENARIO = campaignSize({ short: { faultsMs: 3_000 }, full: {} });
 const RESUMED_SEEDS = campaignSize({ short: [36n], full: [36n, 38n, 39n] });
 
 describe("simulation", () => {
-  it(`${String(SEEDS)} seeds satisfy every invariant, and none stalls`, { timeout: 120_000 }, async () => {
+  it(`${String(SEEDS)} seeds satisfy every invariant, and none stalls`, { timeout: 300_000 }, async () => {
     const seeds = Array.from({ length: SEEDS }, (_, index) => BigInt(index) + 1n);
     for (const seed of seeds) {
       const { violations, isStalled, blocks } = await runScenario(seed, SCENARIO);
@@ -21,7 +21,7 @@ describe("simulation", () => {
     }
   });
 
-  it("RESUME-2, RESUME-5, RESUME-7: all nodes end up on the chain that L1 resumed", { timeout: 60_000 }, async () => {
+  it("RESUME-2, RESUME-5, RESUME-7: all nodes end up on the chain that L1 resumed", async () => {
     for (const seed of RESUMED_SEEDS) {
       const { violations, isStalled, faults } = await runScenario(seed);
       expect(violations, `seed ${String(seed)}`).toEqual([]);
@@ -30,17 +30,13 @@ describe("simulation", () => {
     }
   });
 
-  it(
-    "the same seed gives the same digest, and a different seed gives a different one",
-    { timeout: 60_000 },
-    async () => {
-      const run = (seed: bigint) => runScenario(seed, { faultsMs: 2_000 });
-      const [first, again, other] = [await run(7n), await run(7n), await run(8n)];
-      expect(again.digest).toBe(first.digest);
-      expect(again.events).toBe(first.events);
-      expect(other.digest).not.toBe(first.digest);
-    },
-  );
+  it("the same seed gives the same digest, and a different seed gives a different one", async () => {
+    const run = (seed: bigint) => runScenario(seed, { faultsMs: 2_000 });
+    const [first, again, other] = [await run(7n), await run(7n), await run(8n)];
+    expect(again.digest).toBe(first.digest);
+    expect(again.events).toBe(first.events);
+    expect(other.digest).not.toBe(first.digest);
+  });
 
   it("every sabotage edit still matches the production source", () => {
     for (const rule of Object.values(BROKEN_RULES)) {

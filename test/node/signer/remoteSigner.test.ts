@@ -307,7 +307,9 @@ describe("a remote signer", () => {
     const open = () => {
       const socket = connect(path);
       let frames = 0;
-      readFrames(socket, MESSAGE_BYTES_MAX, () => void frames++);
+      readFrames(socket, MESSAGE_BYTES_MAX, () => {
+        frames++;
+      });
       socket.on("error", () => undefined);
       return {
         closed: new Promise((resolve) => socket.once("close", resolve)),

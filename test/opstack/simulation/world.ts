@@ -124,7 +124,7 @@ export class NodeSet {
           .filter((one) => one !== this)
           .map(({ name }) => ({ name, url: `http://${name}${PEER_PREFIX}` })),
         clock,
-        fetch: (input, init) => world.request(this, new URL(input as string), init),
+        fetch: (input, init) => world.request(this, new URL(input), init),
         refused: (checker, reason) => this.session?.obstacles.notSigned(checker, reason),
       }),
       metrics: createMetrics(),
