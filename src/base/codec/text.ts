@@ -41,7 +41,7 @@ function encodingOf(bytes: Uint8Array): Encoding {
   const [even, odd] = [zerosAt(0), zerosAt(1)];
   const hasFewZeros = Math.max(even, odd) * 4 < bytes.length && !hasWideLineEnd(bytes);
   // PowerShell's `>>` appends UTF-16 to a file that starts as ASCII.
-  const startsAsAscii = bytes.subarray(0, 8).every((byte) => byte !== 0 && byte < 0x80);
+  const startsAsAscii = bytes.subarray(0, 8).every((byte) => byte >= 0x0a && byte < 0x80);
   if (even === odd || hasFewZeros || startsAsAscii) return "utf-8";
   return odd > even ? "utf-16le" : "utf-16be";
 }
