@@ -1,3 +1,8 @@
+import { fileURLToPath } from "node:url";
+
+import * as z from "zod";
+
+import { parseConfigFile } from "../src/base/config/configTable.ts";
 import * as ClusterConfig from "../src/protocol/ClusterConfig.ts";
 
 /** The epoch length for runs with `--blocks`. It is short so that the committee changes within a few blocks. */
@@ -9,13 +14,20 @@ export const L1_CHAIN_ID = 31_337;
 /** Seconds between L1 blocks. */
 export const L1_BLOCK_SECONDS = 1;
 
-/** The cluster config of a network on one machine: L1 blocks every second, final two blocks later. */
+/** The template for new deployments. */
+const SHIPPED = fileURLToPath(new URL("../deploy/cluster.yaml", import.meta.url));
+
+/**
+ * The cluster config of a network on one machine, whose L1 has a block every second. Only the identity and the timing are
+ * local. The rest is what we ship for mainnet, so that a rollup meets every limit in its own tests.
+ */
 export function localClusterConfig(
   genesisTimeMs: number,
   epochLength: number,
   changes: Partial<ClusterConfig.ClusterConfig> = {},
 ): ClusterConfig.ClusterConfig {
   return ClusterConfig.parse({
+    ...z.looseObject({}).parse(parseConfigFile(SHIPPED)),
     name: CLUSTER_NAME,
     l1ChainId: L1_CHAIN_ID,
     genesisTimeMs,
@@ -28,18 +40,6 @@ export function localClusterConfig(
     skipTimeoutMs: 5_000,
     maxClockDriftMs: 2_000,
     maxAnchorLag: 30,
-    l1Finality: { mode: "finalized" },
-    voteWindow: 64,
-    inlineTotalBytesMax: 768 * 1024,
-    shards: [],
-    freeBytesPerSecond: 800_000,
-    limits: {
-      // A rollup submits an entire block as one transaction.
-      transactionBytesMax: 2 * 1024 * 1024,
-      transactionsMax: 10_000,
-      namespacesMax: 100,
-      payloadBytesMax: 8 * 1024 * 1024,
-    },
     ...changes,
   });
 }

@@ -1,4 +1,5 @@
 import { createLayout } from "../../localnet/layout.ts";
+import { localClusterConfig } from "../../localnet/localCluster.ts";
 import { bringUp, type BringUp, type LocalNetwork } from "../../localnet/network.ts";
 import { createProcesses } from "../../localnet/processes.ts";
 import { createProgress } from "../../localnet/progress.ts";
@@ -10,8 +11,11 @@ const POLL_MS = 100;
 /** Time allowed for startup and shutdown. A run that exceeds it fails instead of hanging. */
 const OVERHEAD_SECONDS = 120;
 
-/** Lifts the limit on traffic without a lease (FREE-1), for benchmarks of what the machine can carry. */
-export const UNLIMITED: Partial<ClusterConfig> = { freeBytesPerSecond: 1e9 };
+/** Lifts the limit on traffic without a lease (FREE-1) and doubles the block size, for benchmarks of what the machine can carry. */
+export const UNLIMITED: Partial<ClusterConfig> = {
+  freeBytesPerSecond: 1e9,
+  limits: { ...localClusterConfig(1, EPOCH_BLOCKS).limits, payloadBytesMax: 8 * 1024 * 1024 },
+};
 
 interface Run extends Pick<BringUp, "leasedNamespaces"> {
   readonly validators: number;
