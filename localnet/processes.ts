@@ -53,13 +53,14 @@ export interface Processes {
   /** The processes that exited without a call to `kill` or `stop`. */
   readonly unexpected: readonly Managed[];
   onUnexpectedExit(callback: (process: Managed) => void): void;
-  /** Stops all processes, the oldest last. Resolves to the names of those that had to be killed. */
+  /** Stops all processes, the oldest last. Resolves to the names of those that had to be killed. None can start afterwards. */
   stopAll(): Promise<readonly string[]>;
 }
 
 /** The maximum number of processes per network. */
 export const PROCESSES_MAX = 64;
-const STOP_GRACE_MS = 10_000;
+/** On a busy machine, a validator waits up to 5 s for its gateway, and then has its stores and compile cache to write. */
+const STOP_GRACE_MS = 20_000;
 const LOG_TAIL_LINES = 15;
 
 /** Manages process groups. A watchdog process (`reaper.ts`) kills them if this process dies. */
@@ -68,6 +69,7 @@ export function createProcesses(): Processes {
   const unexpected: Managed[] = [];
   const callbacks: ((process: Managed) => void)[] = [];
   const reaper = new ReaperLink();
+  let isStopping = false;
 
   function start(spec: ProcessSpec): Managed {
     let run: ProcessRun;
@@ -99,6 +101,8 @@ export function createProcesses(): Processes {
 
   function launch(managed: Managed): ProcessRun {
     const { spec } = managed;
+    // An interrupted startup carries on in the background for a while.
+    if (isStopping) throw new ProcessError(`${spec.name} cannot start, because the network is stopping`);
     if (running.size >= PROCESSES_MAX) throw new ProcessError(`more than ${String(PROCESSES_MAX)} processes`);
     if (running.has(spec.name)) throw new ProcessError(`${spec.name} is already running`);
     const run = spawnInGroup(spec);
@@ -123,6 +127,7 @@ export function createProcesses(): Processes {
       callbacks.push(callback);
     },
     stopAll: async () => {
+      isStopping = true;
       const killed: string[] = [];
       // The L1 node started first and stops last, so that the others do not log connection errors.
       const [first, ...others] = [...running.values()];
@@ -152,11 +157,15 @@ async function stop(run: ProcessRun): Promise<boolean> {
   signalGroup(run.pid, "SIGTERM");
   const grace = timeLimit(systemClock, STOP_GRACE_MS);
   await Promise.race([run.exited, aborted(grace.signal)]);
-  const inTime = !grace.signal.aborted;
   grace.end();
   signalGroup(run.pid, "SIGKILL");
   await run.exited;
-  return inTime;
+  // The timer does not tell: if this process was stalled, the timer fires before an earlier exit is noticed.
+  return !wasEndedBySigkill(run);
+}
+
+function wasEndedBySigkill({ exit }: ProcessRun): boolean {
+  return exit?.signal === "SIGKILL";
 }
 
 function spawnInGroup(spec: ProcessSpec): ProcessRun {
@@ -192,7 +201,7 @@ function inheritedEnvironment(): NodeJS.ProcessEnv {
 }
 
 /** Returns the last lines of a process's log, for exit messages. */
-function logTail(spec: ProcessSpec): string {
+export function logTail(spec: ProcessSpec): string {
   try {
     return readFileSync(spec.logFile, "utf8").trimEnd().split("\n").slice(-LOG_TAIL_LINES).join("\n");
   } catch {

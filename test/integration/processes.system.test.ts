@@ -1,10 +1,10 @@
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { afterAll, describe, expect, it } from "vitest";
+import { afterAll, describe, expect, it, onTestFinished, vi } from "vitest";
 
 import {
   createProcesses,
@@ -70,6 +70,28 @@ describe("process groups of the local network", () => {
     expect(await processes.stopAll()).toEqual([]);
     expect(started.map(({ pid }) => isAlive(pid))).toEqual([false, false, false]);
     expect(processes.unexpected).toEqual([]);
+  });
+
+  it("a process that exits by itself is not reported as killed, even if the time is up when that is noticed", async () => {
+    const processes = createProcesses();
+    const slow = processes.start(script("slow", `process.on("SIGTERM", () => process.exit(0)); ${LASTING}`));
+    await expect.poll(() => logOf(slow)).toContain("up");
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const stopping = slow.stop();
+    // This blocks the event loop until the child is a zombie, as a stalled machine would.
+    const state = (): string => execFileSync("ps", ["-o", "stat=", "-p", String(slow.pid)], { encoding: "utf8" });
+    while (!state().trim().startsWith("Z"));
+    vi.runOnlyPendingTimers();
+    expect(await stopping).toBe(true);
+    await processes.stopAll();
+  });
+
+  it("no process can start once stopAll has begun", async () => {
+    const processes = createProcesses();
+    const stopping = processes.stopAll();
+    expect(() => processes.start(script("late", LASTING))).toThrow("the network is stopping");
+    await stopping;
   });
 
   it("kill terminates a process and its children, even if they ignore SIGTERM", async () => {
