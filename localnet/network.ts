@@ -19,7 +19,7 @@ import { writeCluster, type Layout } from "./layout.ts";
 import { SECONDS_PER_DAY, takeLeases, type LocalLease } from "./leases.ts";
 import { L1_BLOCK_SECONDS, localClusterConfig } from "./localCluster.ts";
 import type { StartOptions } from "./options.ts";
-import { freePorts } from "./ports.ts";
+import { freePorts, holdPorts } from "./ports.ts";
 import type { Managed, Processes } from "./processes.ts";
 import type { Progress } from "./progress.ts";
 import { createRelayer, readRelayerAccount, type LocalRelayer, type RemoteClientSettings } from "./relayerProcess.ts";
@@ -118,6 +118,7 @@ export async function bringUp(setup: BringUp): Promise<LocalNetwork> {
 
   progress.step("building the page");
   await page;
+  await ports.release();
   progress.step("starting the validators");
   await Promise.all(validators.members.map((validator) => validators.start(validator)));
   if (setup.isRelayed !== false) network.relayer.start(setup.remoteClients?.());
@@ -128,6 +129,8 @@ interface Ports {
   readonly l1: number;
   readonly relayer: number;
   readonly validators: readonly number[];
+  /** Frees the ports of the relayer and the validators for their processes. */
+  readonly release: () => Promise<void>;
 }
 
 /** What exists once the contracts are on L1. */
@@ -146,13 +149,19 @@ function createCluster({ options, layout, epochLength, clusterChanges }: BringUp
   writeCluster(layout, localClusterConfig(systemClock.wallMs(), epochLength, { ...slow, ...clusterChanges }));
 }
 
-/** L1 gets its port here too. If it chose its own, it might take one that is reserved for another process. */
+/** Holds the ports while the contracts are deployed, so that another local network cannot choose the same ones. */
 async function choosePorts(options: StartOptions, saved: NetworkFile | undefined): Promise<Ports> {
-  const [relayer = 0, l1 = 0, ...validators] = await freePorts(2 + PORTS_PER_VALIDATOR * (options.validators + 1));
+  const { ports, release } = await holdPorts(1 + PORTS_PER_VALIDATOR * (options.validators + 1));
+  const [relayer = 0, ...validators] = ports;
+  // L1 needs a fixed port, because it may be restarted.
+  const [free = 0] = await freePorts(1);
+  const l1 = saved === undefined ? (options.l1Port ?? free) : portOf(saved.l1Url);
+  if (ports.includes(l1)) await release();
   return {
-    l1: saved === undefined ? (options.l1Port ?? l1) : portOf(saved.l1Url),
+    l1,
     relayer: saved?.relayerUrl === undefined ? relayer : portOf(saved.relayerUrl),
     validators,
+    release,
   };
 }
 

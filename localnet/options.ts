@@ -36,6 +36,8 @@ export interface StartOptions {
   readonly opStack?: Binaries;
   /** Whether two chains run on the network instead of the demo rollups, and a market maker swaps between them. */
   readonly hasSwaps?: boolean;
+  /** Whether `startLocalNetwork` started this process. There is then no demo, and the run ends when standard input closes. */
+  readonly isManaged?: boolean;
   /** Defaults to a free port. */
   readonly l1Port?: number;
   /** The first validator's API port. The others use the following ports. Defaults to free ports. */
@@ -46,6 +48,8 @@ export interface StartOptions {
 
 export const VALIDATORS_MIN = 4;
 export const VALIDATORS_MAX = 12;
+/** Leaves room for one consecutive port per validator. */
+export const PORT_MAX = 65_535 - VALIDATORS_MAX;
 export const BLOCKS_MAX = 100_000;
 /** The longest period that a user can choose. The deployed one is longer. */
 export const UNBONDING_SECONDS_MAX = 86_400;

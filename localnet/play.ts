@@ -49,6 +49,7 @@ async function runInteractively(scene: Scene, market: Market | undefined): Promi
   progress.step();
   // An OP Stack chain prints its own blocks, so it needs no summary.
   if (opStack === undefined) void summarize(scene);
+  progress.note(`Clients and commands find this network through ${network.layout.networkFile}`);
   const page = `The page is at ${network.validators[0]?.apiUrl ?? ""}/`;
   // The user may have just killed L1. Report a failed step and keep the network running.
   const attempt = async (act: () => Promise<void>): Promise<void> => {

@@ -9,6 +9,7 @@ import { findBinaries } from "./opStack/binaries.ts";
 import {
   BLOCKS_MAX,
   L1_FORKS,
+  PORT_MAX,
   UNBONDING_SECONDS_MAX,
   VALIDATORS_MAX,
   VALIDATORS_MIN,
@@ -32,12 +33,11 @@ interface Options {
   readonly l1Port?: number;
   readonly apiPort?: number;
   readonly timeout: number;
+  readonly managed?: boolean;
 }
 
 const TIMEOUT_SECONDS = 600;
 const TIMEOUT_SECONDS_MAX = 86_400;
-/** Leaves room for one consecutive port per validator. */
-const PORT_MAX = 65_535 - VALIDATORS_MAX;
 
 export const LOCALNET_FAILURES: Partial<FailureStyle> = { usageExitCode: EXIT_FAILURE };
 
@@ -83,6 +83,12 @@ export function createLocalnetCommand(name = "npm start --"): Command {
       whole(1, TIMEOUT_SECONDS_MAX),
       TIMEOUT_SECONDS,
     )
+    .addOption(
+      new Option("--managed", "run for startLocalNetwork, until standard input closes")
+        .conflicts(["blocks", "chaos", "geth", "opStack", "swaps"])
+        .implies({ json: true, rollups: false, join: false })
+        .hideHelp(),
+    )
     .action(start);
 }
 
@@ -113,6 +119,7 @@ function startOptionsOf(options: Options): StartOptions {
     ...(options.unbonding !== undefined && { unbondingSeconds: options.unbonding }),
     ...(options.l1Port !== undefined && { l1Port: options.l1Port }),
     ...(options.apiPort !== undefined && { apiPort: options.apiPort }),
+    ...(options.managed === true && { isManaged: true }),
     timeoutSeconds: options.timeout,
   };
 }

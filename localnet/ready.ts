@@ -1,6 +1,6 @@
 import { sendRequest, type HttpResponse } from "../src/base/http/request.ts";
 import { sleep, systemClock, type Clock } from "../src/base/runtime/clock.ts";
-import { describeExit, ProcessError, type Watched } from "./processes.ts";
+import { describeExit, logTail, ProcessError, type Watched } from "./processes.ts";
 
 /** Long enough for a machine that starts a whole network at once. */
 export const READY_TIMEOUT_MS = 60_000;
@@ -23,8 +23,9 @@ export async function untilReady(
     if (await isReady().catch(() => false)) return;
     await sleep(clock, POLL_MS);
   }
-  const { name, logFile } = started.spec;
-  throw new ProcessError(`${name} was not ready within ${READY_TIMEOUT_MS / 1_000} s; see ${logFile}`);
+  const { spec } = started;
+  const failure = `${spec.name} was not ready within ${READY_TIMEOUT_MS / 1_000} s`;
+  throw new ProcessError(`${failure}; see ${spec.logFile}, which ends with:\n${logTail(spec)}`);
 }
 
 /** Sends a GET request to one of the network's processes. */

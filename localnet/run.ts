@@ -5,11 +5,13 @@ import { onSignals, TERMINAL_SIGNALS } from "../src/base/program/signals.ts";
 import { sleep, systemClock } from "../src/base/runtime/clock.ts";
 import { messageOf } from "../src/base/runtime/errors.ts";
 import { EXIT_FAILURE } from "../src/base/runtime/exitCode.ts";
-import { withTimeout, type TimeoutOptions } from "../src/base/runtime/timeLimit.ts";
+import { aborted, withTimeout, type TimeoutOptions } from "../src/base/runtime/timeLimit.ts";
 import { NamespaceId } from "../src/protocol/scalars.ts";
 import { createLayout } from "./layout.ts";
 import { EPOCH_BLOCKS, SHORT_EPOCH_BLOCKS } from "./localCluster.ts";
-import { bringUp } from "./network.ts";
+import { prepareForTests, watchCaller } from "./managed.ts";
+import { sendMessage } from "./messages.ts";
+import { bringUp, type BringUp } from "./network.ts";
 import { DEMO_CHAIN_ID } from "./opStack/demo.ts";
 import { StartError, type StartOptions } from "./options.ts";
 import { play } from "./play.ts";
@@ -19,7 +21,7 @@ import type { Report } from "./report.ts";
 import { createScene, NAMESPACES } from "./scenario.ts";
 import { MARKET_EPOCH_BLOCKS, openMarket } from "./swaps/market.ts";
 
-/** The run was interrupted by a signal. */
+/** The run was interrupted by a signal, or by the program that started it. */
 class Interrupted extends Error {
   override readonly name = "Interrupted";
 }
@@ -38,19 +40,20 @@ export interface Outcome {
 
 /**
  * Runs the network, then stops every process that it started, whatever the outcome. A temporary data directory is
- * removed if the run succeeded.
+ * removed, unless the run has failed and a person may want to read its logs.
  */
 export async function runLocalNetwork(options: StartOptions): Promise<Outcome> {
+  const layout = createLayout(options.dataDir);
   const progress = createProgress(options.json);
   const processes = createProcesses();
   const control = new AbortController();
   const stopWatching = watchSignals(control, progress);
+  if (options.isManaged === true) watchCaller(() => control.abort(new Interrupted("the caller has gone")));
   let isUp = false;
   processes.onUnexpectedExit((ended) => {
     if (isUp && (options.blocks === undefined || wasKilled(ended))) void restartLater(ended, progress, control.signal);
     else control.abort(new StartError(describeExit(ended)));
   });
-  const layout = createLayout(options.dataDir);
   let outcome: Outcome;
   try {
     const report = await withTimeout(limitOf(options, control.signal), async (signal) => {
@@ -58,11 +61,16 @@ export async function runLocalNetwork(options: StartOptions): Promise<Outcome> {
       const setup = { options, layout, epochLength, processes, progress, signal, leasedNamespaces };
       const market = options.hasSwaps === true ? await openMarket(setup) : undefined;
       const network = market?.network ?? (await bringUp(setup));
+      const ready = options.isManaged === true ? await prepareForTests(network, options) : undefined;
       signal.throwIfAborted();
       isUp = true;
-      return play(await createScene({ network, processes, progress, options, signal }), market);
+      if (ready === undefined)
+        return play(await createScene({ network, processes, progress, options, signal }), market);
+      progress.step();
+      sendMessage(ready);
+      return aborted(signal);
     });
-    outcome = { exitCode: 0, report };
+    outcome = { exitCode: 0, ...(report !== undefined && { report }) };
   } catch (error) {
     outcome = outcomeOf(error, options);
   }
@@ -71,12 +79,28 @@ export async function runLocalNetwork(options: StartOptions): Promise<Outcome> {
   const killed = await processes.stopAll();
   stopWatching();
   progress.end();
-  if (killed.length > 0 && outcome.exitCode === 0) {
-    outcome = { exitCode: EXIT_FAILURE, failure: `${killed.join(", ")} did not exit after SIGTERM` };
+  return finish(outcome, killed, { options, layout, progress });
+}
+
+/** Reports on the processes that had to be killed, and removes a temporary directory. */
+function finish(
+  outcome: Outcome,
+  killed: readonly string[],
+  { options, layout, progress }: Pick<BringUp, "options" | "layout" | "progress">,
+): Outcome {
+  const { blocks, dataDir, isManaged = false } = options;
+  if (killed.length > 0) {
+    const names = killed.join(", ");
+    // With `--blocks`, the run is a test of the software, which includes stopping.
+    if (blocks !== undefined && outcome.exitCode === 0) {
+      return { exitCode: EXIT_FAILURE, failure: `${names} did not exit after SIGTERM` };
+    }
+    progress.note(`Killed ${names}, which took too long to stop.`);
   }
-  if (outcome.exitCode === 0 && options.dataDir === undefined) {
+  if (dataDir === undefined && (outcome.exitCode === 0 || isManaged)) {
     rmSync(layout.dataDir, { recursive: true, force: true });
   }
+  if (isManaged && outcome.failure !== undefined) sendMessage({ event: "failed", reason: outcome.failure });
   return outcome;
 }
 

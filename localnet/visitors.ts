@@ -2,11 +2,13 @@ import { join } from "node:path";
 
 import { getBytes, HDNodeWallet, hexlify, parseEther, toBeHex } from "ethers";
 
+import { fromHex, toHex } from "../src/base/codec/hex.ts";
 import { sleep, systemClock } from "../src/base/runtime/clock.ts";
 import { mined } from "../src/l1/account.ts";
 import { developmentTokenAt, stakeTableAt } from "../src/l1/contracts.ts";
 import { readCompiled } from "../src/l1/deployment/contractCode.ts";
-import { writeSecret } from "./layout.ts";
+import { writeSecret, type Layout } from "./layout.ts";
+import type { Ready } from "./messages.ts";
 import type { LocalNetwork } from "./network.ts";
 import { StartError, UNBONDING_SECONDS_MAX } from "./options.ts";
 
@@ -27,12 +29,19 @@ const accountAt = (index: number): HDNodeWallet =>
 /** The account that the web page offers as its development wallet. */
 export const VISITOR = accountAt(1);
 
+/** Writes the key of `VISITOR` to a file, for the commands that need an account. */
+export function saveVisitor({ dataDir }: Layout): Ready["account"] {
+  const keyFile = join(dataDir, "visitor.key");
+  writeSecret(keyFile, VISITOR.privateKey);
+  // `toHex` would drop the address's checksum.
+  return { address: `0x${VISITOR.address.slice(2)}`, privateKey: toHex(fromHex(VISITOR.privateKey)), keyFile };
+}
+
 /** Returns the getting-started text: funded accounts and commands to copy. */
 export function describeFirstSteps({ layout, l1Url, validators }: LocalNetwork): string {
   const { privateKey: bankKey, address: bank } = accountAt(0);
   const [first, , other] = validators;
-  const keyFile = join(layout.dataDir, "visitor.key");
-  writeSecret(keyFile, VISITOR.privateKey);
+  const { keyFile } = saveVisitor(layout);
   return `
 Accounts with ether on L1. Their keys are public, so use them for development only:
   ${bank}  ${bankKey}  deploys the contracts and mints stake tokens
