@@ -2,23 +2,29 @@ import { Command, Option } from "commander";
 
 import { describeError } from "../src/base/program/failure.ts";
 import { lazy } from "../src/base/program/lazy.ts";
+import { MissingPartError } from "../src/base/program/missingPart.ts";
+import { OldNodeError } from "../src/base/program/newerNode.ts";
 import { httpUrl, l1Address, recipientAddress, wholeNumber } from "../src/base/program/options.ts";
 import type { FailureStyle } from "../src/base/program/runProgram.ts";
-import { EXIT_FAILURE } from "../src/base/runtime/exitCode.ts";
+import { withVersion } from "../src/base/program/version.ts";
+import { EXIT_CONFIG, EXIT_FAILURE } from "../src/base/runtime/exitCode.ts";
 
-/** No service manager runs this program, so all its failures have the same exit code. */
+/** No service manager runs this program, so all its failures have the same exit code, unless it is not fully installed. */
 export const DEPLOY_FAILURES: Partial<FailureStyle> = {
   describe: (error) => `deploy: ${describeError(error)}`,
-  exitCodeOf: () => EXIT_FAILURE,
+  exitCodeOf: (error) =>
+    error instanceof OldNodeError || error instanceof MissingPartError ? EXIT_CONFIG : EXIT_FAILURE,
   usageExitCode: EXIT_FAILURE,
 };
 
 /** The address of the `L1Block` predeploy on every OP Stack chain. */
 const OP_STACK_L1_BLOCK = "0x4200000000000000000000000000000000000015";
 
-/** Defines the command line of `npm run deploy`. See docs/operating/deploying.md. */
+/** Defines the command line of `crema deploy` and `npm run deploy`. See docs/operating/deploying.md. */
 export function createDeployCommand(name = "deploy"): Command {
-  const program = new Command(name).description("deploys the contracts of a network, and checks a deployment");
+  const program = withVersion(new Command(name)).description(
+    "deploys the contracts of a network, and checks a deployment",
+  );
   addAccountOptions(addL1Options(program.command("run", { isDefault: true })))
     .description("creates every contract that does not exist yet, and writes the address book")
     .action(lazy(async () => (await import("./actions.ts")).deploy));

@@ -4,11 +4,12 @@ import { dirname, join } from "node:path";
 import { gunzipSync } from "node:zlib";
 
 import { createRpc, type Rpc } from "../src/base/http/rpcClient.ts";
+import { MissingPartError } from "../src/base/program/missingPart.ts";
 import { expectPresent } from "../src/base/runtime/assert.ts";
 import { sleep, systemClock } from "../src/base/runtime/clock.ts";
 import { writeFileDurably } from "../src/base/storage/durableFile.ts";
 import { L1_BLOCK_SECONDS } from "./localCluster.ts";
-import { ProcessError, type Managed, type Processes } from "./processes.ts";
+import { type Managed, type Processes } from "./processes.ts";
 import { untilReady } from "./ready.ts";
 
 export interface AnvilOptions {
@@ -51,15 +52,15 @@ export function anvilBinary(): string {
   const arch = process.arch === "x64" ? "amd64" : process.arch;
   const name = `@foundry-rs/anvil-${process.platform}-${arch}`;
   const file = process.platform === "win32" ? "anvil.exe" : "anvil";
-  // Resolve through the wrapper package, because npm may nest the platform packages under it.
-  const wrapper = createRequire(require.resolve("@foundry-rs/anvil/package.json"));
   try {
+    // Resolve through the wrapper package, because npm may nest the platform packages under it.
+    const wrapper = createRequire(require.resolve("@foundry-rs/anvil/package.json"));
     const binary = join(dirname(wrapper.resolve(`${name}/package.json`)), "bin", file);
     if (existsSync(binary)) return binary;
   } catch {
     // Fall through to the error below.
   }
-  throw new ProcessError(`no L1 node for this platform: the npm package ${name} is not installed (npm ci installs it)`);
+  throw new MissingPartError(name);
 }
 
 /** Starts a development L1 in a separate process and waits until it is listening. */

@@ -4,6 +4,7 @@ import { exitNow } from "../src/base/program/exit.ts";
 import { OptionError, whole } from "../src/base/program/options.ts";
 import type { FailureStyle } from "../src/base/program/runProgram.ts";
 import { print, printNotice } from "../src/base/program/terminal.ts";
+import { withVersion } from "../src/base/program/version.ts";
 import { EXIT_FAILURE } from "../src/base/runtime/exitCode.ts";
 import { findBinaries } from "./opStack/binaries.ts";
 import {
@@ -43,7 +44,7 @@ export const LOCALNET_FAILURES: Partial<FailureStyle> = { usageExitCode: EXIT_FA
 
 /** Defines `npm start`: a whole network on this machine, L1 included. */
 export function createLocalnetCommand(name = "npm start --"): Command {
-  return new Command(name)
+  return withVersion(new Command(name))
     .description("run a whole network on this machine: L1, contracts, validators, relayer and two rollups")
     .option("--blocks <n>", "exit once this many blocks are final and checkpointed on L1", whole(1, BLOCKS_MAX))
     .option("--json", "print a JSON object as the last line, and progress to standard error")

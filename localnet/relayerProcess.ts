@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { Wallet } from "ethers";
 
 import { urlBelow } from "../src/base/http/httpAddress.ts";
+import { programFile } from "../src/base/program/installation.ts";
 import { expectPresent } from "../src/base/runtime/assert.ts";
 import { readSecret, writeSecret, type Layout } from "./layout.ts";
 import type { Managed, Processes } from "./processes.ts";
@@ -45,7 +46,7 @@ export function createRelayer(setup: RelayerSetup): LocalRelayer {
       running = setup.processes.start({
         name: "relayer",
         command: process.execPath,
-        args: [join(ROOT, "relayer", "main.ts"), "run"],
+        args: [programFile("relayer/main"), "run"],
         env: {
           CREMA_L1_URLS: setup.l1Url,
           CREMA_L1_FINALITY: "tag",

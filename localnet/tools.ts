@@ -1,13 +1,12 @@
 import { spawn } from "node:child_process";
-import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { join } from "node:path";
 
 import { isCurrent } from "../deploy/compiled.ts";
+import { IS_PACKAGE, ROOT } from "../src/base/program/installation.ts";
 import { StartError } from "./options.ts";
 import type { Progress } from "./progress.ts";
 
-/** The repository root, which is the working directory for the build tools. */
-export const ROOT = dirname(fileURLToPath(new URL("../package.json", import.meta.url)));
+export { ROOT };
 
 const OUTPUT_LINES = 30;
 
@@ -42,14 +41,14 @@ export async function runTool(
   return stdout;
 }
 
-/** Builds the web page if its sources have changed. */
-export function buildPage(signal: AbortSignal): Promise<string> {
-  return runTool("building the page", [join(ROOT, "page", "build.ts")], {}, signal);
+/** Builds the web page if its sources have changed. The package comes with the page built. */
+export async function buildPage(signal: AbortSignal): Promise<void> {
+  if (!IS_PACKAGE) await runTool("building the page", [join(ROOT, "page", "build.ts")], {}, signal);
 }
 
 /** Compiles the contracts if their sources have changed. */
 export async function buildContracts(signal: AbortSignal, progress?: Progress): Promise<void> {
-  if (isCurrent()) return;
+  if (IS_PACKAGE || isCurrent()) return;
   progress?.step("compiling the contracts, which have changed");
   await runTool("compiling the contracts", [join(ROOT, "deploy", "build.ts")], {}, signal);
 }

@@ -6,6 +6,7 @@ import { Wallet, type Provider } from "ethers";
 import { toHex } from "../src/base/codec/hex.ts";
 import type { Bls } from "../src/base/crypto/bls.ts";
 import { urlBelow } from "../src/base/http/httpAddress.ts";
+import { programFile } from "../src/base/program/installation.ts";
 import { expectPresent } from "../src/base/runtime/assert.ts";
 import { systemRandom } from "../src/base/runtime/random.ts";
 import { writeFileDurably } from "../src/base/storage/durableFile.ts";
@@ -126,7 +127,7 @@ export function startValidator(processes: Processes, layout: Layout, validator: 
   validator.process = processes.start({
     name: validator.name,
     command: process.execPath,
-    args: [...HEAP_FLAGS, join(ROOT, "src", "cli", "main.ts"), "run", "--config", validator.configFile],
+    args: [...HEAP_FLAGS, programFile("src/cli/main"), "run", "--config", validator.configFile],
     env: {},
     cwd: ROOT,
     logFile: join(layout.logs, `${validator.name}.log`),

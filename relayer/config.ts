@@ -58,7 +58,7 @@ const milliseconds = integer(10, 10_000_000);
 
 /** Settings of a light client on another chain. */
 const REMOTE_TABLE = {
-  addressBook: { description: "JSON file written by `npm run deploy -- remote`", parse: text() },
+  addressBook: { description: "JSON file written by `crema deploy remote`", parse: text() },
   urls: { description: "JSON-RPC URLs of that chain", parse: httpUrls(ENDPOINTS_MAX) },
   web3signerUrl: {
     description: "remote signer for that chain, with the same key; Web3Signer signs only for its own --chain-id",

@@ -3,6 +3,7 @@ import { Command } from "commander";
 import { describeWithStack } from "../src/base/program/failure.ts";
 import { addSettings, sourcesOf, type Flags } from "../src/base/program/options.ts";
 import type { FailureStyle } from "../src/base/program/runProgram.ts";
+import { withVersion } from "../src/base/program/version.ts";
 import type * as Actions from "./actions.ts";
 import { readRelayerConfig, TABLE, type RelayerConfig } from "./config.ts";
 
@@ -13,7 +14,9 @@ const NEVER_A_FLAG = ["key", "redisUrl"];
 
 /** Defines the relayer's command line. */
 export function createRelayerCommand(name = "crema-relayer"): Command {
-  const program = new Command(name).description("posts final blocks to L1, and does the housekeeping that L1 needs");
+  const program = withVersion(new Command(name)).description(
+    "posts final blocks to L1, and does the housekeeping that L1 needs",
+  );
   addCommand(program, "run", "run until SIGTERM", (actions, config, { dryRun }) =>
     dryRun === true ? actions.printDryRun(config) : actions.run(config, process.env["PATH"] ?? ""),
   ).option("--dry-run", "print what the relayer would send now, send nothing, and exit");

@@ -5,6 +5,7 @@ import { toHex } from "../../src/base/codec/hex.ts";
 import { signEd25519 } from "../../src/base/crypto/ed25519.ts";
 import { toHash, type Hash } from "../../src/base/crypto/hash.ts";
 import { urlBelow } from "../../src/base/http/httpAddress.ts";
+import { programFile } from "../../src/base/program/installation.ts";
 import { systemRandom } from "../../src/base/runtime/random.ts";
 import * as Entry from "../../src/opstack/chain/entry.ts";
 import * as Settings from "../../src/opstack/chain/settings.ts";
@@ -93,7 +94,7 @@ export function createSidecar(set: NodeSet, options: SidecarOptions): Service {
       writeFileSync(configFile, `${JSON.stringify(config, null, 2)}\n`);
       return {
         command: process.execPath,
-        args: [join(ROOT, "src", "cli", "main.ts"), "op-sidecar", "run", "--config", configFile],
+        args: [programFile("src/cli/main"), "op-sidecar", "run", "--config", configFile],
         env: {},
         cwd: ROOT,
         logFile: join(layout.logs, `${name}.sidecar.log`),

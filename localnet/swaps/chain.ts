@@ -5,6 +5,7 @@ import { MaxUint256, parseEther, toQuantity, type Wallet } from "ethers";
 import { deployRemote } from "../../deploy/deployment.ts";
 import { fromHex, toHex, type Hex } from "../../src/base/codec/hex.ts";
 import { createRpc } from "../../src/base/http/rpcClient.ts";
+import { programFile } from "../../src/base/program/installation.ts";
 import { expectPresent } from "../../src/base/runtime/assert.ts";
 import { writeFileDurably } from "../../src/base/storage/durableFile.ts";
 import { mined } from "../../src/l1/account.ts";
@@ -89,7 +90,7 @@ export async function createChain(options: ChainOptions): Promise<LocalChain> {
     `${name}-sequencer`,
     () => ({
       command: process.execPath,
-      args: [join(ROOT, "localnet", "swaps", "sequencer.ts"), JSON.stringify(settings)],
+      args: [programFile("localnet/swaps/sequencer"), JSON.stringify(settings)],
       env: {},
       cwd: ROOT,
       logFile: join(layout.logs, `${name}-sequencer.log`),

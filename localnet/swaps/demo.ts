@@ -4,6 +4,7 @@ import { text } from "node:stream/consumers";
 
 import type { Wallet } from "ethers";
 
+import { programFile } from "../../src/base/program/installation.ts";
 import { sleep, systemClock } from "../../src/base/runtime/clock.ts";
 import { writeSecret } from "../layout.ts";
 import type { Processes } from "../processes.ts";
@@ -55,7 +56,7 @@ export function createTaker(
     name,
     () => ({
       command: process.execPath,
-      args: [join(ROOT, "localnet", "swaps", "taker.ts"), JSON.stringify(settings())],
+      args: [programFile("localnet/swaps/taker"), JSON.stringify(settings())],
       env: {},
       cwd: ROOT,
       logFile: join(logs, `${name}.log`),

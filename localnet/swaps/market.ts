@@ -3,6 +3,7 @@ import { join } from "node:path";
 
 import { Wallet } from "ethers";
 
+import { programFile } from "../../src/base/program/installation.ts";
 import { expectPresent } from "../../src/base/runtime/assert.ts";
 import { sleep, systemClock } from "../../src/base/runtime/clock.ts";
 import { remoteLightClientAt } from "../../src/l1/contracts.ts";
@@ -138,7 +139,7 @@ async function createMarketMaker(
     name,
     () => ({
       command: process.execPath,
-      args: [join(ROOT, "src", "cli", "main.ts"), "market-maker", "run", "--config", configFile],
+      args: [programFile("src/cli/main"), "market-maker", "run", "--config", configFile],
       env: {},
       cwd: ROOT,
       logFile: join(logs, `${name}.log`),

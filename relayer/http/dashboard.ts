@@ -1,3 +1,6 @@
+import { createRequire } from "node:module";
+import { dirname } from "node:path";
+
 import { createBullBoard } from "@bull-board/api";
 import { BullMQAdapter } from "@bull-board/api/bullMQAdapter";
 import { FastifyAdapter } from "@bull-board/fastify";
@@ -45,7 +48,11 @@ export function addDashboard(
   createBullBoard({
     queues: queues.map((queue) => new BullMQAdapter(queue, { readOnlyMode: true, allowRetries: false })),
     serverAdapter: server,
-    options: { uiConfig: { boardTitle: "Crema relayer", hideRedisDetails: true } },
+    options: {
+      // The board's own search for its files does not work in a bundle.
+      uiBasePath: dirname(createRequire(import.meta.url).resolve("@bull-board/ui/package.json")),
+      uiConfig: { boardTitle: "Crema relayer", hideRedisDetails: true },
+    },
   });
   app.addHook("onClose", async () => {
     await Promise.allSettled(queues.map((queue) => queue.close()));

@@ -1,11 +1,28 @@
 import type { Command } from "commander";
 
 const KEYS = "--key-dir keys --key-password-file password --cluster-file cluster.yaml";
+const NETWORK = "--parameters parameters.json5 --cluster cluster.yaml --address-book addresses.json";
+const REMOTE = `${NETWORK} --remote-url https://base.example --remote-book base.json`;
 const ACCOUNT = "0x90F79bf6EB2c4f870365E785982E1f101E93b906";
 const BLOCK = `0x${"5e".repeat(32)}`;
 
 /** An example for each command. */
 export const EXAMPLES: Readonly<Record<string, string>> = {
+  dev: "--blocks 20 --json",
+  "relayer run": "--config relayer.yaml",
+  "relayer config check": "--config relayer.yaml",
+  "relayer config print": "--config relayer.yaml",
+  "relayer status": "--config relayer.yaml",
+  "relayer retry": "--config relayer.yaml",
+  "relayer advance": "--chain 8453 --config relayer.yaml",
+  "relayer drain": "--config relayer.yaml",
+  "deploy run": `${NETWORK} --l1-url http://127.0.0.1:8545 --account-key-file account.key`,
+  "deploy mint": `${NETWORK} --l1-url http://127.0.0.1:8545 --recipient ${ACCOUNT} --amount 1000`,
+  "deploy check": `${NETWORK} --l1-url http://127.0.0.1:8545`,
+  "deploy remote": `${REMOTE} --chain-id 8453 --account-key-file account.key`,
+  "deploy check-remote": REMOTE,
+  "deploy sources": `${NETWORK} --out sources`,
+  version: "",
   keygen: KEYS,
   "register sign": `--key-dir keys --key-password-file password --operator ${ACCOUNT} --address /dns4/v.example/tcp/7000 --address-book addresses.json --out registration.json`,
   "register send": "--registration registration.json --commission 5%",

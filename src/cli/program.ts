@@ -1,5 +1,6 @@
 import { Command } from "commander";
 
+import { withVersion } from "../base/program/version.ts";
 import { addChecks, addHealth, addMembers, addStatus } from "./commands/checks.ts";
 import { addKeygen, addKeys } from "./commands/keys.ts";
 import { addMarketMaker } from "./commands/marketMaker.ts";
@@ -7,17 +8,19 @@ import { addL1Snapshot, addResume, addRun, addSigner } from "./commands/node.ts"
 import { addOpOrder, addOpTags } from "./commands/opProxies.ts";
 import { addOpSidecar } from "./commands/opSidecar.ts";
 import { addOpSigner } from "./commands/opSigner.ts";
+import { addDeploy, addDev, addRelayer, addVersion } from "./commands/programs.ts";
 import { addCommittee, addStake } from "./commands/stake.ts";
 import { addRegister, addSeat, addValidator } from "./commands/validator.ts";
 import { addExamples } from "./examples.ts";
 
 /** Defines every command of `crema`. None of their code is loaded until it runs. */
 export function createProgram(): Command {
-  const program = new Command("crema")
+  const program = withVersion(new Command("crema"))
     .description("decentralized confirmation and sequencing layer for Ethereum L2 chains")
     .showHelpAfterError("--help shows all options");
 
   const groups = {
+    "Networks:": [addDev, addRelayer, addDeploy],
     "Validators:": [
       addKeygen,
       addRegister,
@@ -32,7 +35,7 @@ export function createProgram(): Command {
     "Stake:": [addStake, addCommittee],
     "OP Stack chains:": [addOpSidecar, addOpOrder, addOpTags, addOpSigner],
     "Swaps:": [addMarketMaker],
-    "Checks:": [addStatus, addHealth, addMembers, addChecks],
+    "Checks:": [addStatus, addHealth, addMembers, addChecks, addVersion],
   };
   for (const [heading, commands] of Object.entries(groups)) {
     program.commandsGroup(heading);

@@ -4,6 +4,7 @@ import { toJson } from "../codec/json.ts";
 import { EXIT_CONFIG, exitCodeOf } from "../runtime/exitCode.ts";
 import { exitNow, setExitCode } from "./exit.ts";
 import { describeError, errorValue } from "./failure.ts";
+import { explainMissingPart } from "./missingPart.ts";
 import { print, printNotice } from "./terminal.ts";
 
 /** How a program reports failures. Scripts and service managers depend on these details. */
@@ -41,7 +42,8 @@ export async function runProgram(
   });
   try {
     await command.parseAsync(argv);
-  } catch (error) {
+  } catch (thrown) {
+    const error = explainMissingPart(thrown);
     setExitCode(style.exitCodeOf(error));
     printNotice(style.describe(error));
     if (isJson) print(toJson({ error: errorValue(error) }));

@@ -1,10 +1,7 @@
-import { isBuiltin } from "node:module";
-
 import type { Command } from "commander";
 
 import { lazy } from "../../base/program/lazy.ts";
 import { addSettings, type Flags } from "../../base/program/options.ts";
-import { ConfigError } from "../../base/runtime/configError.ts";
 import { NODE_FIELDS } from "../../node/setup/nodeConfig.ts";
 import { SIGNER_PROCESS_FIELDS } from "../../node/setup/signerConfig.ts";
 import { addJsonOption, addL1Options } from "./sharedOptions.ts";
@@ -18,11 +15,6 @@ export function addRun(program: Command): void {
 
 function addNode(command: Command, role: "validator" | "observer"): void {
   addSettings(command, NODE_FIELDS).action(async (options: Flags) => {
-    if (!isBuiltin("node:sqlite")) {
-      throw new ConfigError([
-        `a node requires Node.js 22.13 or newer for its database, but this is ${process.versions.node}`,
-      ]);
-    }
     const { runNode } = await import("../node/runNode.ts");
     await runNode(options, role);
   });
