@@ -1,7 +1,7 @@
-import { Transaction, Wallet, type BaseWallet } from "ethers";
+import { Transaction, type BaseWallet } from "ethers";
 
-import { decryptAccount } from "../../src/base/program/accountKeystore.ts";
-import { readSecretFile } from "../../src/base/program/secretFile.ts";
+import { openAccount, parseAccountKey } from "../../src/base/program/accountKeystore.ts";
+import type { Refusal } from "../../src/base/program/secrets.ts";
 import { KeyError, type Signer, type UnsignedTransaction } from "../tx/signer.ts";
 
 /** Signs with a key held in this process's memory. */
@@ -16,19 +16,17 @@ export function toTransaction(unsigned: UnsignedTransaction): Transaction {
   return Transaction.from({ ...unsigned, type: 2 });
 }
 
-/** A 0x private key as text, from a file or the environment. */
+/** A private key in hexadecimal, from the environment. */
 export function signerFromKey(text: string, origin: string): Signer {
-  try {
-    return localSigner(new Wallet(text.trim()));
-  } catch {
-    throw new KeyError(`${origin} does not contain a 0x-prefixed 32-byte private key`);
-  }
+  return signerOf(parseAccountKey(text, origin));
 }
 
-/** An encrypted JSON keystore (Web3 Secret Storage), as geth and ethers write it. */
-export async function signerFromKeystore(path: string, passwordFile: string): Promise<Signer> {
-  const password = readSecretFile(passwordFile).trim();
-  const opened = await decryptAccount(readSecretFile(path).trim(), password);
-  if ("reason" in opened) throw new KeyError(`${path} cannot be opened: ${opened.reason}`);
+/** A file with a private key in hexadecimal, or with an encrypted keystore. */
+export async function signerFromFile(keyFile: string, passwordFile?: string): Promise<Signer> {
+  return signerOf(await openAccount({ keyFile, passwordFile, passwordSetting: "keystorePasswordFile" }));
+}
+
+function signerOf(opened: BaseWallet | Refusal): Signer {
+  if ("reason" in opened) throw new KeyError(opened.reason);
   return localSigner(opened);
 }

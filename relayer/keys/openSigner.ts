@@ -1,9 +1,8 @@
-import { readSecretFile } from "../../src/base/program/secretFile.ts";
 import { expectPresent } from "../../src/base/runtime/assert.ts";
 import type { Clock } from "../../src/base/runtime/clock.ts";
 import type { RelayerConfig, RemoteClientConfig } from "../config.ts";
 import type { CheckedSigner } from "./checkedSigner.ts";
-import { signerFromKey, signerFromKeystore } from "./localSigner.ts";
+import { signerFromFile, signerFromKey } from "./localSigner.ts";
 import { web3Signer } from "./web3Signer.ts";
 
 /** The timeout for a remote signer. It is shorter than the time after which a transaction is replaced. */
@@ -14,10 +13,8 @@ const BOUNDS = { timeoutMs: SIGN_TIMEOUT_MS, attempts: SIGN_ATTEMPTS };
 /** Opens the configured signer. */
 export async function openSigner(config: RelayerConfig, clock: Clock): Promise<CheckedSigner> {
   if (config.key !== null) return signerFromKey(config.key, "key (CREMA_RELAYER_KEY)");
-  if (config.keyFile !== null) return signerFromKey(readSecretFile(config.keyFile), config.keyFile);
-  if (config.keystore !== null) {
-    return signerFromKeystore(config.keystore, expectPresent(config.keystorePasswordFile, "keystorePasswordFile"));
-  }
+  const file = config.keyFile ?? config.keystore;
+  if (file !== null) return signerFromFile(file, config.keystorePasswordFile ?? undefined);
   if (config.kmsKeyId !== null) {
     // The AWS SDK is large, so it is loaded only when needed.
     const { kmsSigner } = await import("./kmsSigner.ts");

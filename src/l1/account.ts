@@ -1,8 +1,9 @@
-import { isCallException, isError, Wallet, type BaseWallet, type TransactionReceipt } from "ethers";
+import { isCallException, isError, type BaseWallet, type TransactionReceipt } from "ethers";
 
 import { ConfigError } from "../base/config/configTable.ts";
-import { decryptAccount } from "../base/program/accountKeystore.ts";
-import { readPasswordFile } from "../base/program/keystore.ts";
+import { openAccount } from "../base/program/accountKeystore.ts";
+import { toKeystoreError } from "../base/program/keystore.ts";
+import { SecretFileError } from "../base/program/secretFile.ts";
 import { systemClock } from "../base/runtime/clock.ts";
 import { silentLogger } from "../base/runtime/logger.ts";
 import { describeRevert, parseRevert } from "./revert.ts";
@@ -30,17 +31,17 @@ export function connectTo(url: string, chainId: bigint): L1Client {
   });
 }
 
-/** Reads a private key, or an encrypted keystore. */
-export async function openWallet(keyFile: string, passwordFile?: string): Promise<BaseWallet> {
-  const secret = (await readPasswordFile(keyFile)).trim();
-  try {
-    if (!secret.startsWith("{")) return new Wallet(secret);
-  } catch {
-    throw new ConfigError([`${keyFile} does not contain a private key`]);
-  }
-  if (passwordFile === undefined) throw new ConfigError([`the encrypted keystore ${keyFile} needs a password file`]);
-  const opened = await decryptAccount(secret, await readPasswordFile(passwordFile));
-  if ("reason" in opened) throw new ConfigError([`cannot decrypt ${keyFile} with the password in ${passwordFile}`]);
+/** Reads a private key, or an encrypted keystore. `passwordSetting` is what the program calls its password file. */
+export async function openWallet(
+  keyFile: string,
+  passwordFile?: string,
+  passwordSetting = "--account-password-file",
+): Promise<BaseWallet> {
+  const opened = await openAccount({ keyFile, passwordFile, passwordSetting }).catch((error: unknown) => {
+    if (!(error instanceof SecretFileError)) throw error;
+    throw toKeystoreError(error, error.path === keyFile ? "key file" : "password file");
+  });
+  if ("reason" in opened) throw new ConfigError([opened.reason]);
   return opened;
 }
 

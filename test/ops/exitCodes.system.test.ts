@@ -89,7 +89,7 @@ describe("a configuration error exits with a code that prevents a restart", () =
       "base.json cannot be read",
       { CREMA_REMOTE_CLIENTS: '[{"addressBook":"base.json","urls":"http://127.0.0.1:1"}]' },
     ],
-    ["an invalid key", "config check", "does not contain a 0x-prefixed", { CREMA_RELAYER_KEY: "0x12" }],
+    ["an invalid key", "config check", "does not contain a private key", { CREMA_RELAYER_KEY: "0x12" }],
     ["a token that can be guessed", "config check", "fewer than 16", { CREMA_ADMIN_TOKEN_FILE: "short" }],
   ])("relayer: %s", async (_what, line, message, env) => {
     const port = String((taken.address() as AddressInfo).port);

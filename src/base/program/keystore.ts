@@ -5,10 +5,20 @@ import { promisify } from "node:util";
 import { z } from "zod";
 
 import { hexPattern } from "../codec/schemas.ts";
+import { warnOfInput } from "../config/warnings.ts";
 import { SetupError } from "../runtime/exitCode.ts";
 import type { Random } from "../runtime/random.ts";
 import type { FileSystem } from "../storage/fileSystem.ts";
-import { readSecretFile, SecretFileError } from "./secretFile.ts";
+import {
+  doubtsAbout,
+  eip2335Bytes,
+  parsePassword,
+  releasedReading,
+  validatorReadings,
+  type Password,
+  type PasswordFile,
+} from "./password.ts";
+import { readSecretBytes, SecretFileError, secretText } from "./secretFile.ts";
 
 /** Secret keys in files that are encrypted with a password, as in EIP-2335 version 4. */
 
@@ -28,19 +38,22 @@ const SCRYPT_MEMORY_BYTES_MAX = 512 * 1024 * 1024;
 export const SCRYPT_PARALLEL_MAX = 16;
 export const PBKDF2_ROUNDS_MAX = 10_000_000;
 export const KEYSTORE_BYTES_MAX = 16 * 1024;
-export const PASSWORD_BYTES_MAX = 1024;
+/** Room for a password of 1,024 bytes in any encoding. */
+export const PASSWORD_BYTES_MAX = 4 * 1024;
 
 /** `permissions` means that other users can read the file, and `unsupported` that it needs too much memory or time. */
 export type KeystoreFault =
   "missing" | "exists" | "permissions" | "unreadable" | "malformed" | "unsupported" | "password";
+
+type FileKind = "key file" | "password file";
 
 export class KeystoreError extends SetupError {
   override readonly name = "KeystoreError";
   readonly fault: KeystoreFault;
   readonly path: string;
 
-  constructor(fault: KeystoreFault, path: string, detail: string) {
-    super(`key file ${path}: ${fault}: ${detail}`);
+  constructor(fault: KeystoreFault, path: string, detail: string, kind: FileKind = "key file") {
+    super(`${kind} ${path}: ${fault}: ${detail}`);
     this.fault = fault;
     this.path = path;
   }
@@ -83,15 +96,6 @@ type Kdf = Keystore["crypto"]["kdf"];
 const scryptAsync = promisify<Buffer, Buffer, number, object, Buffer>(scrypt);
 const pbkdf2Async = promisify(pbkdf2);
 
-/** EIP-2335 normalizes passwords to NFKD, and removes control characters. */
-function passwordBytes(password: string): Buffer {
-  const kept = Array.from(password.normalize("NFKD")).filter((character) => {
-    const code = character.codePointAt(0) ?? 0;
-    return code > 0x1f && !(code >= 0x7f && code <= 0x9f);
-  });
-  return Buffer.from(kept.join(""), "utf8");
-}
-
 function assertAffordable(kdf: Kdf, path: string): void {
   if (kdf.function === "pbkdf2") {
     if (kdf.params.c <= PBKDF2_ROUNDS_MAX) return;
@@ -102,8 +106,7 @@ function assertAffordable(kdf: Kdf, path: string): void {
   throw new KeystoreError("unsupported", path, `scrypt n ${String(n)}, r ${String(r)}, p ${String(p)}`);
 }
 
-async function derive(kdf: Kdf, password: string): Promise<Buffer> {
-  const bytes = passwordBytes(password);
+async function derive(kdf: Kdf, bytes: Buffer): Promise<Buffer> {
   if (kdf.function === "pbkdf2") {
     return pbkdf2Async(bytes, kdf.params.salt, kdf.params.c, DERIVED_BYTES, "sha256");
   }
@@ -142,7 +145,7 @@ export async function encryptKey(secret: Uint8Array, options: EncryptOptions): P
     (options.derivation ?? "scrypt") === "scrypt"
       ? { function: "scrypt", params: { dklen: DERIVED_BYTES, ...SCRYPT, salt }, message: "" }
       : { function: "pbkdf2", params: { dklen: DERIVED_BYTES, ...PBKDF2, prf: "hmac-sha256", salt }, message: "" };
-  const derived = await derive(kdf, options.password);
+  const derived = await derive(kdf, eip2335Bytes(options.password));
   const cipher = createCipheriv("aes-128-ctr", derived.subarray(0, CIPHER_KEY_BYTES), iv);
   const cipherText = Buffer.concat([cipher.update(secret), cipher.final()]);
   const document = {
@@ -161,20 +164,34 @@ export async function encryptKey(secret: Uint8Array, options: EncryptOptions): P
 }
 
 /** Decrypts a secret. `path` is only for errors. Throws `KeystoreError`. */
-export async function decryptKey(text: string, password: string, path: string): Promise<Uint8Array> {
+export async function decryptKey(text: string, password: Password, path: string): Promise<Uint8Array> {
+  return (await unlockKey(text, password, path)).secret;
+}
+
+export interface UnlockedKey {
+  readonly secret: Uint8Array;
+  /** The reading of the password that the key was encrypted with. */
+  readonly password: string;
+}
+
+/** Like `decryptKey`, but also tells which reading of the password was right. */
+export async function unlockKey(text: string, password: Password, path: string): Promise<UnlockedKey> {
   const { crypto } = parse(text, path);
   assertAffordable(crypto.kdf, path);
   const cipherText = crypto.cipher.message;
   if (cipherText.length !== SECRET_BYTES || crypto.cipher.params.iv.length !== IV_BYTES) {
     throw new KeystoreError("malformed", path, `a key of ${String(cipherText.length)} bytes`);
   }
-  const derived = await derive(crypto.kdf, password);
-  const expected = checksum(derived, cipherText);
-  if (crypto.checksum.message.length !== expected.length || !timingSafeEqual(crypto.checksum.message, expected)) {
-    throw new KeystoreError("password", path, "the password is wrong, or the file is damaged");
+  for (const reading of validatorReadings(password)) {
+    const derived = await derive(crypto.kdf, reading);
+    const expected = checksum(derived, cipherText);
+    const stated = crypto.checksum.message;
+    if (stated.length !== expected.length || !timingSafeEqual(stated, expected)) continue;
+    const decipher = createDecipheriv("aes-128-ctr", derived.subarray(0, CIPHER_KEY_BYTES), crypto.cipher.params.iv);
+    const secret = Uint8Array.from(Buffer.concat([decipher.update(cipherText), decipher.final()]));
+    return { secret, password: reading.toString("utf8") };
   }
-  const decipher = createDecipheriv("aes-128-ctr", derived.subarray(0, CIPHER_KEY_BYTES), crypto.cipher.params.iv);
-  return Uint8Array.from(Buffer.concat([decipher.update(cipherText), decipher.final()]));
+  throw new KeystoreError("password", path, "the password is wrong, or the file is damaged");
 }
 
 function parse(text: string, path: string): Keystore {
@@ -210,30 +227,46 @@ export async function writeKeyFile(fileSystem: FileSystem, path: string, text: s
 }
 
 /** Reads and decrypts a key file. Throws `KeystoreError`. */
-export async function readKeyFile(path: string, password: string): Promise<Uint8Array> {
+export async function readKeyFile(path: string, password: Password): Promise<Uint8Array> {
   return decryptKey(await readKeyText(path), password, path);
 }
 
 /** Reads a key file without decrypting it. Throws `KeystoreError`. */
 export function readKeyText(path: string): Promise<string> {
-  return Promise.resolve().then(() => readSecretText(path, KEYSTORE_BYTES_MAX));
+  return Promise.resolve().then(() => secretText(readBytes(path, KEYSTORE_BYTES_MAX, "key file")));
 }
 
-/** Reads the first line of a password file. Throws `KeystoreError`. */
-export function readPasswordFile(path: string): Promise<string> {
+/** Reads the password of a validator's keys. Throws `KeystoreError`. */
+export function readPasswordFile(path: string): Promise<PasswordFile> {
   return Promise.resolve().then(() => {
-    const [password = ""] = readSecretText(path, PASSWORD_BYTES_MAX).split(/\r?\n/);
-    if (password === "") throw new KeystoreError("malformed", path, "the first line is empty; expected a password");
+    const password = parsePassword(readBytes(path, PASSWORD_BYTES_MAX, "password file"));
+    // The first release accepted a file with nothing but a byte order mark, and its keys must still open.
+    if (password.text === "" && releasedReading(password.bytes) === "") throw emptyPassword(path);
     return password;
   });
 }
 
-function readSecretText(path: string, bytesMax: number): string {
+/** Reads the password for a new key directory, and warns if it may be hard to type again. Throws `KeystoreError`. */
+export async function readNewPassword(path: string): Promise<string> {
+  const password = await readPasswordFile(path);
+  if (password.text === "") throw emptyPassword(path);
+  for (const doubt of doubtsAbout(password)) warnOfInput(`password file ${path}: ${doubt}`);
+  return password.text;
+}
+
+function emptyPassword(path: string): KeystoreError {
+  return new KeystoreError("malformed", path, "it is empty; expected a password", "password file");
+}
+
+function readBytes(path: string, bytesMax: number, kind: FileKind): Buffer {
   try {
-    return readSecretFile(path, { bytesMax });
+    return readSecretBytes(path, { bytesMax });
   } catch (error) {
-    if (!(error instanceof SecretFileError)) throw error;
-    if (error.fault === "missing") throw new KeystoreError("missing", path, "no such file");
-    throw new KeystoreError(error.fault === "too-long" ? "malformed" : error.fault, path, `it ${error.detail}`);
+    throw error instanceof SecretFileError ? toKeystoreError(error, kind) : error;
   }
+}
+
+export function toKeystoreError({ fault, path, detail }: SecretFileError, kind: FileKind): KeystoreError {
+  if (fault === "missing") return new KeystoreError("missing", path, "no such file", kind);
+  return new KeystoreError(fault === "too-long" ? "malformed" : fault, path, `it ${detail}`, kind);
 }

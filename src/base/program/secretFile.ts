@@ -1,5 +1,7 @@
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 
+import { decodeText, TextEncodingError } from "../codec/text.ts";
+import { expandHome } from "../config/paths.ts";
 import { codeOf, isPathError, messageOf } from "../runtime/errors.ts";
 import { SetupError } from "../runtime/exitCode.ts";
 import type { Logger } from "../runtime/logger.ts";
@@ -37,10 +39,30 @@ export interface SecretFileOptions {
 }
 
 /**
- * Reads a key, a password or a token, without trimming it. Throws `SecretFileError` if only the operator can help,
- * and a plain error if the fault may pass.
+ * Reads a key or a token as text, without trimming it. Throws `SecretFileError` if only the operator can help, and a
+ * plain error if the fault may pass.
  */
 export function readSecretFile(path: string, options: SecretFileOptions = {}): string {
+  return secretText(readSecretBytes(path, options));
+}
+
+/** A secret may consist of random bytes, so what is not text is read as UTF-8 anyway, as the first release did. */
+export function secretText(bytes: Buffer): string {
+  return tryDecoding(bytes) ?? bytes.toString("utf8");
+}
+
+/** Returns undefined if the bytes are not text. */
+export function tryDecoding(bytes: Buffer): string | undefined {
+  try {
+    return decodeText(bytes);
+  } catch (error) {
+    if (error instanceof TextEncodingError) return undefined;
+    throw error;
+  }
+}
+
+/** Like `readSecretFile`, but does not decode the file. */
+export function readSecretBytes(path: string, options: SecretFileOptions = {}): Buffer {
   const { ifExposed = "refuse", bytesMax = SECRET_FILE_BYTES_MAX } = options;
   const { mode, bytes } = readStart(path, bytesMax + 1);
   if (process.platform !== "win32" && (mode & FOREIGN_MODE_BITS) !== 0 && ifExposed !== "accept") {
@@ -49,13 +71,14 @@ export function readSecretFile(path: string, options: SecretFileOptions = {}): s
     ifExposed.warn(`INSECURE: the secret in ${path} ${detail}`);
   }
   if (bytes.length > bytesMax) throw new SecretFileError("too-long", path, `is longer than ${String(bytesMax)} bytes`);
-  return bytes.toString("utf8");
+  return bytes;
 }
 
 /** Reads until the end instead of asking for the size, because a secret may come through a pipe. */
 function readStart(path: string, length: number): { readonly mode: number; readonly bytes: Buffer } {
+  const expanded = expandHome(path);
   try {
-    const file = openSync(path, "r");
+    const file = openSync(expanded, "r");
     try {
       const bytes = Buffer.alloc(length);
       let size = 0;

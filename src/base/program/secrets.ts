@@ -1,14 +1,20 @@
-import { fromHex, isHex } from "../codec/hex.ts";
+import { fromHex } from "../codec/hex.ts";
 import { ConfigError } from "../config/configTable.ts";
+import { warnOfInput } from "../config/warnings.ts";
 import type { Logger } from "../runtime/logger.ts";
 import { readSecretFile, SecretFileError } from "./secretFile.ts";
 
-const SECRET_BYTES = 32;
+const SECRET_DIGITS = 64;
 
-/** Reads a key of 32 bytes in hexadecimal, with or without `0x`. Warns if others can read it. Throws `ConfigError`. */
-export function readKey(path: string, setting: string, logger: Logger): Uint8Array {
+/** Why a secret cannot be used. It never quotes the secret. */
+export interface Refusal {
+  readonly reason: string;
+}
+
+/** Reads a key of 32 bytes in hexadecimal, with or without `0x`. Throws `ConfigError`. */
+export function readKey(path: string, setting: string, ifExposed: "refuse" | Pick<Logger, "warn">): Uint8Array {
   try {
-    return parseSecret(readSecretFile(path, { ifExposed: logger }), path, setting);
+    return requireSecret(readSecretFile(path, { ifExposed }), path, setting);
   } catch (error) {
     throw error instanceof SecretFileError ? new ConfigError([`${setting}: ${error.message}`]) : error;
   }
@@ -17,7 +23,7 @@ export function readKey(path: string, setting: string, logger: Logger): Uint8Arr
 /** Reads the secret of the engine port. Others may read this file, because op-geth and op-node need it as well. */
 export function readEngineSecret(path: string): Uint8Array {
   try {
-    return parseSecret(readSecretFile(path, { ifExposed: "accept" }), path, "engineJwtFile");
+    return requireSecret(readSecretFile(path, { ifExposed: "accept" }), path, "engineJwtFile");
   } catch (error) {
     if (!(error instanceof SecretFileError)) throw error;
     if (error.fault !== "missing") throw new ConfigError([`engineJwtFile: ${error.message}`]);
@@ -28,10 +34,24 @@ export function readEngineSecret(path: string): Uint8Array {
   }
 }
 
-function parseSecret(content: string, path: string, setting: string): Uint8Array {
-  const text = content.trim();
-  const hex = text.startsWith("0x") ? text : `0x${text}`;
-  const bytes = isHex(hex) ? fromHex(hex) : new Uint8Array(0);
-  if (bytes.length !== SECRET_BYTES) throw new ConfigError([`${setting} must hold 32 bytes in hexadecimal: ${path}`]);
-  return bytes;
+function requireSecret(text: string, path: string, setting: string): Uint8Array {
+  const secret = parseSecret(text, path);
+  if (!("reason" in secret)) return secret;
+  throw new ConfigError([`${setting} must hold 32 bytes in hexadecimal: ${path}: ${secret.reason}`]);
+}
+
+/** Parses 32 bytes in hexadecimal from the first line that is not blank, in either case, with or without `0x`. */
+export function parseSecret(text: string, origin: string): Uint8Array | Refusal {
+  const [line, ...others] = text
+    .split("\n")
+    .map((each) => each.trim())
+    .filter((each) => each !== "");
+  if (line === undefined) return { reason: "it is empty" };
+  if (line.startsWith("{")) return { reason: "it is JSON, such as an encrypted keystore" };
+  const digits = line.replace(/^0x/i, "");
+  const expected = `expected ${String(SECRET_DIGITS)} hexadecimal digits`;
+  if (!/^[0-9a-f]*$/i.test(digits)) return { reason: `${expected}, but found other characters` };
+  if (digits.length !== SECRET_DIGITS) return { reason: `${expected}, but found ${String(digits.length)}` };
+  if (others.length > 0) warnOfInput(`${origin} has several lines, and only the first is used`);
+  return fromHex(`0x${digits}`);
 }

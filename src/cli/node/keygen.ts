@@ -1,6 +1,7 @@
 import { toHex } from "../../base/codec/hex.ts";
+import { expandHome } from "../../base/config/paths.ts";
 import { keyHash } from "../../base/crypto/bls.ts";
-import { readPasswordFile } from "../../base/program/keystore.ts";
+import { readNewPassword } from "../../base/program/keystore.ts";
 import { busy } from "../../base/program/terminal.ts";
 import { systemRandom } from "../../base/runtime/random.ts";
 import { nodeFileSystem } from "../../base/storage/nodeFileSystem.ts";
@@ -19,10 +20,10 @@ interface Options extends ReportOptions {
 /** `crema keygen`. */
 export async function keygen(options: Options): Promise<void> {
   const genesis = Genesis.hash(readClusterFile(options.clusterFile));
-  const password = await readPasswordFile(options.keyPasswordFile);
+  const password = await readNewPassword(options.keyPasswordFile);
   const making = createValidatorKeys({
     fileSystem: nodeFileSystem,
-    directory: options.keyDir,
+    directory: expandHome(options.keyDir),
     password,
     genesis,
     random: systemRandom,

@@ -29,7 +29,7 @@ interface NewRecordOptions extends RecordOptions {
 /** `crema op-signer run`. */
 export async function serveSigner(options: Flags): Promise<void> {
   const config = readSignerConfig(sourcesOf(options));
-  const wallet = await openWallet(config.bondKeyFile, config.bondPasswordFile ?? undefined);
+  const wallet = await openWallet(config.bondKeyFile, config.bondPasswordFile ?? undefined, "bondPasswordFile");
   await runUntilStopped("op-signer", config.logLevel, (logger, signal) =>
     runBondSigner(config, bondKey(wallet), logger, signal),
   );
@@ -54,7 +54,7 @@ export async function keygen(options: RecordOptions & { readonly out: string }):
 /** `crema op-signer record`. */
 export async function createRecord(options: NewRecordOptions): Promise<void> {
   const { recordDir, chainId, above, bondKeyFile, bondPasswordFile } = options;
-  const { address } = bondKey(await openWallet(bondKeyFile, bondPasswordFile));
+  const { address } = bondKey(await openWallet(bondKeyFile, bondPasswordFile, "--bond-password-file"));
   await createSigningRecord(nodeFileSystem, recordDir, { address, namespace: NamespaceId(chainId) }, above);
   const text = `${address} signs blocks above ${String(above)}`;
   report(options, { text, value: { address, above, recordDir } });

@@ -1,7 +1,8 @@
-import { fromHex, isHex, toHex } from "../../base/codec/hex.ts";
+import { toHex } from "../../base/codec/hex.ts";
 import { ConfigError } from "../../base/config/configTable.ts";
 import { ED25519_SEED_BYTES, ed25519KeyOf } from "../../base/crypto/ed25519.ts";
-import { readPasswordFile } from "../../base/program/keystore.ts";
+import { readKeyText } from "../../base/program/keystore.ts";
+import { parseSecret } from "../../base/program/secrets.ts";
 import { codeOf, isPathError, messageOf } from "../../base/runtime/errors.ts";
 import { systemRandom } from "../../base/runtime/random.ts";
 import { writeFileDurably } from "../../base/storage/durableFile.ts";
@@ -25,9 +26,9 @@ export function makeKeyFile(path: string): Uint8Array {
 }
 
 export async function readKeyFile(path: string): Promise<Key> {
-  const text = (await readPasswordFile(path)).trim();
-  const seed = isHex(text) ? fromHex(text) : new Uint8Array(0);
-  if (seed.length !== ED25519_SEED_BYTES)
-    throw new ConfigError([`${path} does not contain a key from \`crema op-sidecar keygen\``]);
+  const seed = parseSecret(await readKeyText(path), path);
+  if ("reason" in seed) {
+    throw new ConfigError([`${path} does not contain a key from \`crema op-sidecar keygen\`: ${seed.reason}`]);
+  }
   return { seed, publicKey: ed25519KeyOf(seed) };
 }

@@ -7,7 +7,7 @@ import { runMarketMaker } from "../../marketMaker/run.ts";
 /** `crema market-maker run`. */
 export async function serveMarketMaker(options: Flags): Promise<void> {
   const config = readMarketMakerConfig(sourcesOf(options));
-  const wallet = await openWallet(config.keyFile, config.passwordFile ?? undefined);
+  const wallet = await openWallet(config.keyFile, config.passwordFile ?? undefined, "passwordFile");
   await runUntilStopped("market-maker", config.logLevel, (logger, signal) =>
     runMarketMaker(config, wallet, logger, signal),
   );

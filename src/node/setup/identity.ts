@@ -1,8 +1,10 @@
-import { hexPattern } from "../../base/codec/schemas.ts";
 import { ConfigError } from "../../base/config/configTable.ts";
+import { expandHome } from "../../base/config/paths.ts";
 import type { Bls } from "../../base/crypto/bls.ts";
 import type { Hash } from "../../base/crypto/hash.ts";
 import { KeystoreError, readPasswordFile } from "../../base/program/keystore.ts";
+import type { Password } from "../../base/program/password.ts";
+import { readKey } from "../../base/program/secrets.ts";
 import type { Clock } from "../../base/runtime/clock.ts";
 import type { Logger } from "../../base/runtime/logger.ts";
 import type { Random } from "../../base/runtime/random.ts";
@@ -37,12 +39,12 @@ export async function readKeys(settings: KeySettings, bls: Pick<Bls, "publicKey"
 export async function openDirectory({
   keyDir,
   keyPasswordFile,
-}: KeySettings): Promise<{ readonly directory: string; readonly password: string }> {
+}: KeySettings): Promise<{ readonly directory: string; readonly password: Password }> {
   if (keyDir === null) throw new ConfigError(["keyDir is missing: a validator needs keys (crema keygen)"]);
   if (keyPasswordFile === null)
     throw new ConfigError(["keyPasswordFile is missing: it is needed to decrypt the keys in keyDir"]);
   const password = await configured("keyPasswordFile", readPasswordFile(keyPasswordFile));
-  return { directory: keyDir, password };
+  return { directory: expandHome(keyDir), password };
 }
 
 /** Converts errors caused by a wrong setting into a `ConfigError`. */
@@ -130,9 +132,5 @@ export async function readSignerAddress(
   secretFile: string | null,
 ): Promise<SignerAddress> {
   if (secretFile === null) return configured(setting, signerAddress(text, undefined));
-  const secret = await configured("signerSecretFile", readPasswordFile(secretFile));
-  if (!hexPattern({ bytes: 32, isLowerCase: true }).test(`0x${secret}`)) {
-    throw new ConfigError(["signerSecretFile: expected 64 hexadecimal digits"]);
-  }
-  return configured(setting, signerAddress(text, Buffer.from(secret, "hex")));
+  return configured(setting, signerAddress(text, Buffer.from(readKey(secretFile, "signerSecretFile", "refuse"))));
 }

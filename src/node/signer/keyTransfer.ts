@@ -3,6 +3,7 @@ import { z } from "zod";
 import type { Bls } from "../../base/crypto/bls.ts";
 import type { Hash } from "../../base/crypto/hash.ts";
 import { decryptKey, KeystoreError, readKeyText, writeKeyFile } from "../../base/program/keystore.ts";
+import type { Password } from "../../base/program/password.ts";
 import type { FileSystem } from "../../base/storage/fileSystem.ts";
 import { isLost, ProtectionRecordError } from "../../base/storage/recordFiles.ts";
 import type { Epoch } from "../../protocol/scalars.ts";
@@ -39,7 +40,7 @@ const schema = z.object({
 export interface TransferOptions {
   readonly fileSystem: FileSystem;
   readonly directory: string;
-  readonly password: string;
+  readonly password: Password;
   readonly genesis: Hash;
   readonly bls: Pick<Bls, "publicKey">;
 }

@@ -1,6 +1,7 @@
 import type { Bls } from "../../base/crypto/bls.ts";
 import type { Hash } from "../../base/crypto/hash.ts";
 import { KeystoreError } from "../../base/program/keystore.ts";
+import type { Password } from "../../base/program/password.ts";
 import type { CancelTimer, Clock } from "../../base/runtime/clock.ts";
 import type { Logger } from "../../base/runtime/logger.ts";
 import type { FileSystem } from "../../base/storage/fileSystem.ts";
@@ -18,7 +19,7 @@ const LOST_RECORD_REMEDY = "never restore a record: run `crema keys new-record`,
 export interface LocalKeysOptions {
   readonly fileSystem: FileSystem;
   readonly directory: string;
-  readonly password: string;
+  readonly password: Password;
   /** The salt is the genesis hash. */
   readonly domain: Domain & { readonly salt: Hash };
   readonly bls: Pick<Bls, "publicKey" | "sign">;

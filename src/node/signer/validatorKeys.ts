@@ -6,13 +6,15 @@ import { BlsSecretKeyError, compressedKey, GROUP_ORDER, SECRET_KEY_BYTES, type B
 import { ED25519_SEED_BYTES, ed25519KeyOf } from "../../base/crypto/ed25519.ts";
 import type { Hash } from "../../base/crypto/hash.ts";
 import {
-  decryptKey,
   encryptKey,
   KeystoreError,
   readKeyText,
+  unlockKey,
   writeKeyFile,
   type KeyDerivation,
+  type UnlockedKey,
 } from "../../base/program/keystore.ts";
+import type { Password } from "../../base/program/password.ts";
 import type { Random } from "../../base/runtime/random.ts";
 import { FileSystemError, type FileSystem } from "../../base/storage/fileSystem.ts";
 import { hasRecordFiles } from "../../base/storage/recordFiles.ts";
@@ -69,6 +71,10 @@ export interface CreateKeysOptions {
   readonly derivation?: KeyDerivation;
 }
 
+export interface AddKeyOptions extends Omit<CreateKeysOptions, "password"> {
+  readonly password: Password;
+}
+
 /** Creates the first keys of a validator. The directory must be empty or missing. */
 export async function createValidatorKeys(options: CreateKeysOptions): Promise<ValidatorKeys> {
   const { fileSystem, directory } = options;
@@ -83,8 +89,8 @@ export async function createValidatorKeys(options: CreateKeysOptions): Promise<V
 }
 
 /** Adds the next voting key. A running node loads it, and votes with it as soon as it is in a committee. */
-export async function addVotingKey(options: CreateKeysOptions): Promise<VotingKey> {
-  const { fileSystem, directory, password, bls } = options;
+export async function addVotingKey(options: AddKeyOptions): Promise<VotingKey> {
+  const { fileSystem, directory } = options;
   const numbers = await votingKeyNumbers(fileSystem, directory);
   const newest = numbers.at(-1);
   if (newest === undefined) throw new KeystoreError("missing", directory, "there is no voting key to replace");
@@ -92,15 +98,21 @@ export async function addVotingKey(options: CreateKeysOptions): Promise<VotingKe
     const detail = `there are ${String(numbers.length)} voting keys: delete those that are no longer in any committee`;
     throw new KeystoreError("exists", directory, detail);
   }
-  // All keys must have the same password.
-  await readVotingKey(directory, newest, password, bls);
-  return createVotingKey(options, newest + 1);
+  return createVotingKey(await withPasswordOf(votingKeyFile(directory, newest), options), newest + 1);
 }
 
 /** Adds the next transport key. A running node switches to it once it appears on L1. */
-export async function addTransportKey(options: CreateKeysOptions): Promise<TransportKey> {
-  await readTransportKey(options.directory, options.password);
-  return createTransportKey(options, NEXT_TRANSPORT_KEY_NAME);
+export async function addTransportKey(options: AddKeyOptions): Promise<TransportKey> {
+  const current = `${options.directory}/${TRANSPORT_KEY_NAME}`;
+  return createTransportKey(await withPasswordOf(current, options), NEXT_TRANSPORT_KEY_NAME);
+}
+
+/**
+ * All keys of a directory get the same reading of the password. Whatever opened the directory then also opens the new
+ * key, even a node that still runs the first release.
+ */
+async function withPasswordOf(path: string, options: AddKeyOptions): Promise<CreateKeysOptions> {
+  return { ...options, password: (await readOwnKey(path, options.password)).password };
 }
 
 /** Creates the record before the key. A crash in between leaves an orphaned record, whose number is then skipped. */
@@ -171,7 +183,7 @@ async function filesOf(fileSystem: FileSystem, directory: string): Promise<reado
 export async function readVotingKey(
   directory: string,
   number: number,
-  password: string,
+  password: Password,
   bls: Pick<Bls, "publicKey">,
 ): Promise<VotingKey> {
   const path = votingKeyFile(directory, number);
@@ -188,11 +200,11 @@ export async function readVotingKey(
 }
 
 /** Returns the secret in a key file, and the public key that the file states. */
-async function readOwnKey(path: string, password: string): Promise<{ secret: Uint8Array; stated: Uint8Array }> {
+async function readOwnKey(path: string, password: Password): Promise<UnlockedKey & { readonly stated: Uint8Array }> {
   try {
     const text = await readKeyText(path);
-    const secret = await decryptKey(text, password, path);
-    return { secret, stated: Buffer.from(statedKey.parse(JSON.parse(text)).pubkey, "hex") };
+    const unlocked = await unlockKey(text, password, path);
+    return { ...unlocked, stated: Buffer.from(statedKey.parse(JSON.parse(text)).pubkey, "hex") };
   } catch (error) {
     if (error instanceof KeystoreError && error.fault === "malformed") error.message += `. ${DAMAGED_KEY_REMEDY}`;
     throw error;
@@ -211,7 +223,7 @@ function requireStatedKey(path: string, stated: Uint8Array, derived: Uint8Array)
 /** Reads the transport key, or the next one. Throws `KeystoreError`. */
 export async function readTransportKey(
   directory: string,
-  password: string,
+  password: Password,
   name = TRANSPORT_KEY_NAME,
 ): Promise<TransportKey> {
   const path = `${directory}/${name}`;
@@ -222,7 +234,7 @@ export async function readTransportKey(
 }
 
 /** The next transport key. Undefined if there is none. Throws `KeystoreError`. */
-export async function readNextTransportKey(directory: string, password: string): Promise<TransportKey | undefined> {
+export async function readNextTransportKey(directory: string, password: Password): Promise<TransportKey | undefined> {
   try {
     return await readTransportKey(directory, password, NEXT_TRANSPORT_KEY_NAME);
   } catch (error) {
@@ -241,7 +253,7 @@ export async function replaceTransportKey(fileSystem: FileSystem, directory: str
 export async function openValidatorKeys(
   fileSystem: FileSystem,
   directory: string,
-  password: string,
+  password: Password,
   bls: Pick<Bls, "publicKey">,
 ): Promise<ValidatorKeys> {
   const newest = (await votingKeyNumbers(fileSystem, directory)).at(-1);

@@ -134,7 +134,7 @@ describe("key file", () => {
   it("KEYS-3: is rejected if other users can read it, as is a password file", async () => {
     const path = join(await temporary(), "file");
     await writeFile(path, "secret\nsecond line\n", { mode: 0o600 });
-    expect(await readPasswordFile(path)).toBe("secret");
+    expect((await readPasswordFile(path)).text).toBe("secret");
     for (const mode of [0o640, 0o604, 0o601]) {
       await chmod(path, mode);
       await expect(readPasswordFile(path)).rejects.toMatchObject({ fault: "permissions" });

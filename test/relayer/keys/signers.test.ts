@@ -8,7 +8,7 @@ import { z } from "zod";
 
 import { readRelayerConfig, warningsAbout } from "../../../relayer/config.ts";
 import type { CheckedSigner } from "../../../relayer/keys/checkedSigner.ts";
-import { signerFromKey, signerFromKeystore } from "../../../relayer/keys/localSigner.ts";
+import { signerFromFile, signerFromKey } from "../../../relayer/keys/localSigner.ts";
 import { openSigner, signerForRemote } from "../../../relayer/keys/openSigner.ts";
 import { ANSWER_BYTES_MAX, web3Signer } from "../../../relayer/keys/web3Signer.ts";
 import { KeyError, SignerUnavailableError } from "../../../relayer/tx/signer.ts";
@@ -41,7 +41,7 @@ describe("keys", () => {
 
   it("an invalid key is refused without being shown", () => {
     expect(() => signerFromKey("0x1234secret", "CREMA_RELAYER_KEY")).toThrow(
-      /^CREMA_RELAYER_KEY does not contain a 0x-prefixed 32-byte private key$/,
+      /^CREMA_RELAYER_KEY does not contain a private key: expected 64 hexadecimal digits, but found other characters$/,
     );
   });
 
@@ -49,31 +49,29 @@ describe("keys", () => {
     // The strength of the encryption is not under test.
     const json = encryptKeystoreJsonSync(WALLET, "correct", { scrypt: { N: 2 } });
     const keystore = secret("keystore.json", json);
-    const signer = await signerFromKeystore(keystore, secret("password", "correct\n"));
+    const signer = await signerFromFile(keystore, secret("password", "correct\n"));
     expect(signer.address).toBe(WALLET.address);
-    await expect(signerFromKeystore(keystore, secret("password", "wrong"))).rejects.toThrow(
+    await expect(signerFromFile(keystore, secret("password", "wrong"))).rejects.toThrow(
       /cannot be opened: wrong password/,
     );
   });
 
   it.each([
-    ["text", "not json"],
+    ["broken JSON", "{not json"],
     ["other JSON", "{}"],
     ["a keystore without its cipher", '{"version":3,"crypto":{}}'],
   ])("%s is not a keystore", async (_title, content) => {
     const password = secret("password", "correct");
-    const failed = await signerFromKeystore(secret("k.json", content), password).catch((error: unknown) => error);
+    const failed = await signerFromFile(secret("k.json", content), password).catch((error: unknown) => error);
     expect(failed).toBeInstanceOf(KeyError);
     expect(String(failed)).toMatch(/cannot be opened: not a keystore/);
   });
 
   it("a keystore or password that is missing, or that others can read, is refused", async () => {
     const password = secret("password", "correct");
-    await expect(signerFromKeystore(join(folder.path, "none"), password)).rejects.toThrow(/cannot be read/);
-    await expect(signerFromKeystore(secret("k.json", "{}", 0o640), password)).rejects.toThrow(/read by others/);
-    await expect(signerFromKeystore(secret("k2.json", "{}"), secret("p2", "x", 0o644))).rejects.toThrow(
-      /p2 can be read/,
-    );
+    await expect(signerFromFile(join(folder.path, "none"), password)).rejects.toThrow(/cannot be read/);
+    await expect(signerFromFile(secret("k.json", "{}", 0o640), password)).rejects.toThrow(/read by others/);
+    await expect(signerFromFile(secret("k2.json", "{}"), secret("p2", "x", 0o644))).rejects.toThrow(/p2 can be read/);
   });
 });
 
