@@ -2,8 +2,8 @@ import { spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
 import { rm } from "node:fs/promises";
 import { Socket } from "node:net";
 import { createInterface } from "node:readline";
-import { fileURLToPath } from "node:url";
 
+import { programFile } from "../src/base/program/installation.ts";
 import { systemClock } from "../src/base/runtime/clock.ts";
 import { parseMessage, type Ready } from "./messages.ts";
 import { StartError } from "./options.ts";
@@ -23,7 +23,6 @@ export interface LaunchOptions {
   readonly log: ((line: string) => void) | undefined;
 }
 
-const PROGRAM = fileURLToPath(new URL("./main.ts", import.meta.url));
 const OUTPUT_LINES = 15;
 /** Longer than the child takes to stop its own processes, even if it has to kill them. */
 const STOP_MS = 60_000;
@@ -32,7 +31,7 @@ const REMOVAL = { recursive: true, force: true, maxRetries: 10, retryDelay: 100 
 
 /** The child stops when its standard input closes, which also happens if this process is killed. */
 export function launch(flags: readonly string[], { isTemporary, log }: LaunchOptions): Launched {
-  const child = spawn(process.execPath, [PROGRAM, "--managed", ...flags], {
+  const child = spawn(process.execPath, [programFile("src/cli/main"), "dev", "--managed", ...flags], {
     // In a group of its own, the child can still clean up if the caller's whole group is killed.
     detached: true,
     // A test runner's loaders, debugger and coverage are not meant for the validators.
