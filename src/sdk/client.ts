@@ -13,6 +13,7 @@ import type { NamespaceContent, VerifiedBlock } from "./blocks/verifiedBlock.ts"
 import type { CallOptions } from "./deadline.ts";
 import type { CheckpointSource } from "./l1/checkpointSource.ts";
 import type { NamespaceProofOnL1, TransactionProofOnL1 } from "./l1/l1Proof.ts";
+import type { LastingNamespaceProof, LastingProof, WaitForProofOptions } from "./l1/lastingProof.ts";
 import type { EthereumTransaction, TransactionSigner } from "./transactions/ethereum.ts";
 import type { ClientLease } from "./transactions/lease.ts";
 import type { Queued, Submission } from "./transactions/submit.ts";
@@ -73,7 +74,25 @@ export interface Client {
    */
   heightAt(timestampMs: bigint, options?: CallOptions): Promise<Height>;
 
-  /** Arguments for `ConfirmationVerifier.verifyTransaction`. */
+  /**
+   * Waits until L1 keeps a checkpoint at or above the block, and returns a proof that stays valid long enough to be mined. On
+   * mainnet, that takes up to about an hour. The default timeout is three hours.
+   */
+  waitForProof(
+    confirmation: Confirmation,
+    checkpoints: CheckpointSource,
+    options?: WaitForProofOptions,
+  ): Promise<LastingProof>;
+  /** Like `waitForProof`, for all of a namespace's transactions in a block, or for their absence. */
+  waitForNamespaceProof(
+    content: NamespaceContent,
+    checkpoints: CheckpointSource,
+    options?: WaitForProofOptions,
+  ): Promise<LastingNamespaceProof>;
+  /**
+   * Arguments for `ConfirmationVerifier.verifyTransaction`, without waiting. For a recent block, L1's next checkpoint makes them
+   * stale, so use `waitForProof` for a transaction.
+   */
   proveTransaction(
     confirmation: Confirmation,
     checkpoints: CheckpointSource,

@@ -10,6 +10,7 @@ import { heightAt } from "./blocks/heightAt.ts";
 import { defaultClientLimits, type Client, type ClientLimits, type ClientOptions } from "./client.ts";
 import { withDeadline, type CallOptions } from "./deadline.ts";
 import * as L1Proof from "./l1/l1Proof.ts";
+import { PROOF_TIMEOUT_MS, waitForNamespaceProof, waitForProof } from "./l1/lastingProof.ts";
 import { confirmation, unless, waitForFinality } from "./transactions/confirmation.ts";
 import { readSigned, signEthereum } from "./transactions/ethereum.ts";
 import { createLeaseUser, type UseLease } from "./transactions/lease.ts";
@@ -76,6 +77,10 @@ interface Parts extends Follower, Submitter {
   readonly useLease: UseLease;
 }
 
+function lastingProofOf({ header }: { readonly header: { readonly height: Height } }): string {
+  return `waiting for L1 to keep a checkpoint at or above height ${String(header.height)}`;
+}
+
 function assemble(parts: Parts): Client {
   const { transport, clock, limits } = parts;
   const { finalityTimeoutMs, submitTimeoutMs } = limits;
@@ -132,6 +137,14 @@ function assemble(parts: Parts): Client {
     },
     heightAt: (timestampMs, options = {}) =>
       withDeadline(clock, "the height", options, (signal) => heightAt(parts, timestampMs, signal)),
+    waitForProof: (confirmed, checkpoints, options = {}) =>
+      withDeadline(clock, lastingProofOf(confirmed), { timeoutMs: PROOF_TIMEOUT_MS, ...options }, (signal) =>
+        waitForProof(parts, confirmed, checkpoints, { ...options, signal }),
+      ),
+    waitForNamespaceProof: (content, checkpoints, options = {}) =>
+      withDeadline(clock, lastingProofOf(content), { timeoutMs: PROOF_TIMEOUT_MS, ...options }, (signal) =>
+        waitForNamespaceProof(parts, content, checkpoints, { ...options, signal }),
+      ),
     proveTransaction: (confirmed, checkpoints, options = {}) =>
       withDeadline(clock, "the proof", options, (signal) =>
         L1Proof.proveTransaction(transport, confirmed, checkpoints, signal),

@@ -5,6 +5,14 @@ export type { Client, ClientLimits, ClientOptions, Network } from "./client.ts";
 export type { FollowNamespaceOptions, FollowOptions } from "./blocks/follow.ts";
 export type { NamespaceContent, NamespaceTransaction, VerifiedBlock } from "./blocks/verifiedBlock.ts";
 export type { Queued, Submission } from "./transactions/submit.ts";
+export type { Lasting, LastingNamespaceProof, LastingProof, WaitForProofOptions } from "./l1/lastingProof.ts";
+export type { RingTime } from "../protocol/lightclient/checkpoint.ts";
+export {
+  confirmationErrorsAbi,
+  confirmationRevertOf,
+  type ConfirmationErrorName,
+  type ConfirmationRevert,
+} from "./l1/confirmationErrors.ts";
 export type { NamespaceProofOnL1, TransactionProofOnL1 } from "./l1/l1Proof.ts";
 export { leaseWithKey, submitterOf, type ClientLease } from "./transactions/lease.ts";
 export type { CallOptions } from "./deadline.ts";

@@ -42,12 +42,53 @@ export interface StoredCheckpoint {
   readonly height: Height;
 }
 
+/** When the ring was last written, and when it is read, by the clock of the light client's chain. All in seconds. */
+export interface RingTime {
+  /** The minimum time between two entries. */
+  readonly interval: bigint;
+  readonly keptAt: bigint;
+  readonly now: bigint;
+}
+
+const RING = BigInt(RING_SIZE);
+/** An entry is preferred if it stays for this many intervals. */
+const INTERVALS_PREFERRED = RING / 2n;
+/** An entry that may be replaced sooner than this does not count as lasting. */
+export const INTERVALS_MIN = RING / 8n;
+
+/** LC-33: the time alone decides which position is written, so this is the earliest time at which an entry is replaced. */
+export function keptUntil(position: bigint, { interval, keptAt, now }: RingTime): bigint {
+  const next = (now > keptAt + interval ? now : keptAt + interval) / interval;
+  return (next + ((position + RING - (next % RING)) % RING)) * interval;
+}
+
+/** How long it is at least until the ring gets its next entry. */
+export function secondsToNextKept({ interval, keptAt, now }: RingTime): bigint {
+  return keptAt + interval > now ? keptAt + interval - now : 0n;
+}
+
 /**
- * Chooses the checkpoint that a block is proven against. The oldest ring entry at or above the block is best, because
- * it stays the longest. The latest checkpoint is the last resort, because the next `advance` replaces it.
+ * Chooses a ring entry at or above the block that will stay. The oldest entries are the next to be replaced, but the newest one
+ * changes all the time. So this takes the oldest that has half of its life left, which gives everybody the same proof for a long
+ * time. Without `time`, it assumes that the newest entry has just been written.
  */
+export function chooseLasting<T extends StoredCheckpoint>(
+  stored: readonly T[],
+  height: Height,
+  time?: RingTime,
+): T | undefined {
+  const kept = stored
+    .filter((each) => each.height >= height && each.position !== LATEST_POSITION)
+    .sort((a, b) => (a.height < b.height ? -1 : 1));
+  const newest = kept.at(-1);
+  if (newest === undefined) return undefined;
+  const ring = time ?? { interval: 1n, keptAt: newest.position, now: newest.position };
+  const staying = (intervals: bigint) => (each: T) =>
+    keptUntil(each.position, ring) - ring.now >= intervals * ring.interval;
+  return kept.find(staying(INTERVALS_PREFERRED)) ?? kept.findLast(staying(INTERVALS_MIN));
+}
+
+/** Chooses the checkpoint that a block is proven against. The latest is the last resort, because the next `advance` replaces it. */
 export function choose<T extends StoredCheckpoint>(stored: readonly T[], height: Height): T | undefined {
-  const above = stored.filter((each) => each.height >= height);
-  const kept = above.filter((each) => each.position !== LATEST_POSITION).sort((a, b) => (a.height < b.height ? -1 : 1));
-  return kept[0] ?? above[0];
+  return chooseLasting(stored, height) ?? stored.find((each) => each.height >= height);
 }

@@ -49,6 +49,13 @@ export interface TransactionProof {
   readonly proof: Hash[];
 }
 
+/** Arguments of `ConfirmationVerifier.verifyTransaction`, in order. */
+export interface TransactionProofOnL1 {
+  readonly block: BlockProof;
+  readonly namespace: NamespaceProof;
+  readonly transaction: TransactionProof;
+}
+
 /** `contracts/types/Certificate.sol`. */
 export interface Certificate {
   readonly viewNumber: bigint;
@@ -148,4 +155,26 @@ export function confirmedTransaction(confirmation: Confirmation, byCheckpoint?: 
     namespace: namespaceProof(confirmation.namespace),
     transaction: transactionProof(confirmation.envelope, confirmation.transaction),
   };
+}
+
+export function transactionProofOnL1(confirmation: Confirmation, block: BlockProof): TransactionProofOnL1 {
+  return {
+    block,
+    namespace: namespaceProof(confirmation.namespace),
+    transaction: transactionProof(confirmation.envelope, confirmation.transaction),
+  };
+}
+
+/**
+ * The argument for `Confirmation.checkConfirmed` with an empty certificate. That costs less gas, and gives the same bytes
+ * whichever certificate a node has.
+ */
+export function checkpointedTransaction({ block, namespace, transaction }: TransactionProofOnL1): ConfirmedTransaction {
+  const zero = ZERO_HASH;
+  const none: Certificate = {
+    viewNumber: 0n,
+    absent: "0x",
+    signature: [zero, zero, zero, zero, zero, zero, zero, zero],
+  };
+  return { finalBlock: { proof: block, head: block.header, certificate: none }, namespace, transaction };
 }

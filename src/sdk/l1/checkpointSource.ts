@@ -35,4 +35,6 @@ export interface CheckpointSource {
   checkpoints(height: Height): Promise<readonly CheckpointOnL1[]>;
   /** Used for proofs if no events are found. Undefined while the light client is frozen. */
   latest?(): Promise<LatestCheckpoint | undefined>;
+  /** Tells `waitForProof` how long a checkpoint stays. Without it, the newest one is assumed to be recent. */
+  ringTime?(): Promise<Checkpoint.RingTime>;
 }

@@ -1,6 +1,7 @@
 import { Contract, Interface, type Log } from "ethers";
 
 import { toHash } from "../../base/crypto/hash.ts";
+import { LIGHT_CLIENT_VIEWS, readRingTime, RING_BLOCKS } from "../../l1/lightClient/ring.ts";
 import { atOneBlock } from "../../l1/rpc/atOneBlock.ts";
 import { isHistoryGone } from "../../l1/rpc/history.ts";
 import { isRangeTooLarge } from "../../l1/rpc/l1Logs.ts";
@@ -22,10 +23,6 @@ const abi = new Interface([
   "event LightClientFroze(uint64 indexed committee)",
 ]);
 const TOPICS = abi.fragments.map((fragment) => abi.getEvent(fragment.format())?.topicHash ?? "");
-const STATE = [
-  "function state() view returns (uint48 height, uint32 epochShift, uint32 committee, uint48 trustedUntil, uint48 freshAt, uint48 keptAt)",
-  "function checkpointAt(uint256 position) view returns (bytes32)",
-];
 
 export interface LightClientCheckpointsOptions {
   readonly provider: L1Reader;
@@ -36,8 +33,6 @@ export interface LightClientCheckpointsOptions {
   readonly logRangeBlocks?: number;
 }
 
-/** How far back to look for checkpoints in the ring. On L1, this covers all 64 entries at one an hour. */
-const RING_BLOCKS = 50_000;
 /** How far back to look for the latest checkpoint: 60 days of one-second blocks, after which an escrow refunds its payers. */
 const LATEST_BLOCKS = 60 * 86_400;
 
@@ -74,7 +69,7 @@ export function lightClientCheckpoints(options: LightClientCheckpointsOptions): 
   }
 
   function latest(): Promise<LatestCheckpoint | undefined> {
-    const client = new Contract(lightClient, STATE, provider);
+    const client = new Contract(lightClient, LIGHT_CLIENT_VIEWS, provider);
     return atOneBlock(provider, async (blockTag) => {
       const [state, checkpoint] = await Promise.all([
         client.getFunction("state").staticCallResult({ blockTag }),
@@ -105,6 +100,7 @@ export function lightClientCheckpoints(options: LightClientCheckpointsOptions): 
 
   return {
     latest,
+    ringTime: () => readRingTime(provider, lightClient),
     checkpoints: async (height) => {
       const stored = new Map<bigint, CheckpointOnL1>();
       const newest = await provider.getBlockNumber();

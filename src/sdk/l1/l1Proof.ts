@@ -12,12 +12,7 @@ import type { Transport } from "../transport/transport.ts";
 import { historyPath } from "../trust/finality.ts";
 import { CheckpointsUnknownError, type CheckpointSource } from "./checkpointSource.ts";
 
-/** Arguments of `ConfirmationVerifier.verifyTransaction`, in order. */
-export interface TransactionProofOnL1 {
-  readonly block: L1Proofs.BlockProof;
-  readonly namespace: L1Proofs.NamespaceProof;
-  readonly transaction: L1Proofs.TransactionProof;
-}
+export type TransactionProofOnL1 = L1Proofs.TransactionProofOnL1;
 
 /** Arguments of `ConfirmationVerifier.verifyAllTransactions`, or of `verifyAbsence`. */
 export type NamespaceProofOnL1 =
@@ -35,20 +30,22 @@ export async function proveTransaction(
   source: CheckpointSource,
   signal?: AbortSignal,
 ): Promise<TransactionProofOnL1> {
-  return {
-    block: await proveBlock(transport, confirmation.header, source, signal),
-    namespace: L1Proofs.namespaceProof(confirmation.namespace),
-    transaction: L1Proofs.transactionProof(confirmation.envelope, confirmation.transaction),
-  };
+  return L1Proofs.transactionProofOnL1(confirmation, await proveBlock(transport, confirmation.header, source, signal));
 }
 
 export async function proveNamespace(
   transport: Transport,
-  { header, namespace, proof, transactions }: NamespaceContent,
+  content: NamespaceContent,
   source: CheckpointSource,
   signal?: AbortSignal,
 ): Promise<NamespaceProofOnL1> {
-  const block = await proveBlock(transport, header, source, signal);
+  return namespaceProofOf(content, await proveBlock(transport, content.header, source, signal));
+}
+
+export function namespaceProofOf(
+  { namespace, proof, transactions }: NamespaceContent,
+  block: L1Proofs.BlockProof,
+): NamespaceProofOnL1 {
   if (proof.kind === "absent") return { kind: "absent", block, absence: L1Proofs.absenceProof(namespace, proof) };
   return {
     kind: "present",
@@ -92,7 +89,7 @@ interface Target extends Checkpoint.StoredCheckpoint {
   readonly hashOf: (header: Header.Header) => Hash;
 }
 
-async function proveAgainst(
+export async function proveAgainst(
   transport: Transport,
   header: Header.Header,
   { height, position, hash, hashOf }: Target,
