@@ -17,6 +17,7 @@ export const problemKinds = {
   "method-not-allowed": { status: 405, title: "The route does not support this method" },
   "duplicate-transaction": { status: 409, title: "The transaction has already been submitted" },
   "transaction-pending": { status: 409, title: "The transaction is not finalized yet" },
+  "not-checkpointed": { status: 409, title: "L1 keeps no checkpoint for this block yet" },
   pruned: { status: 410, title: "This node has pruned the data at this height" },
   "request-too-large": { status: 413, title: "The request body is too large" },
   "transaction-too-large": { status: 413, title: "The transaction is too large" },
@@ -28,6 +29,7 @@ export const problemKinds = {
   "headers-too-large": { status: 431, title: "The request headers are too large" },
   internal: { status: 500, title: "The node failed to handle the request" },
   "not-ready": { status: 503, title: "This node is not ready" },
+  "l1-unavailable": { status: 503, title: "This node cannot read checkpoints from L1" },
   unhealthy: { status: 503, title: "This node cannot recover by itself" },
   "too-many-subscribers": { status: 503, title: "Too many subscribers are connected to this node" },
 } as const satisfies Readonly<Record<string, ProblemKind>>;

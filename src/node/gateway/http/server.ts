@@ -16,6 +16,7 @@ import { defaultApiOptions, type ApiOptions } from "./limits/options.ts";
 import { SUBSCRIBER_BYTES_MAX } from "./limits/subscribers.ts";
 import { bindRoutes } from "./routes/endpoint.ts";
 import { createHandlers, type PublicNetwork } from "./routes/handlers.ts";
+import { l1Ring } from "./routes/l1Ring.ts";
 import { createApiMetrics, measureRequests } from "./routes/metrics.ts";
 import { addOperations } from "./routes/operations.ts";
 import { addPage } from "./routes/page.ts";
@@ -71,7 +72,7 @@ export async function createApi(dependencies: ApiDependencies): Promise<Api> {
     waiters.close();
     done();
   });
-  const endpoints = bindRoutes(createHandlers(queries, waiters, config, network));
+  const endpoints = bindRoutes(createHandlers(queries, waiters, config, network, l1Ring(network, clock, logger)));
   for (const endpoint of Object.values(endpoints)) addEndpoint(app, limits, endpoint);
   addStream(app, limits, { queries, clock, metrics, logger });
   addQuestions(app, limits, { queries, clock, blockLimits: config.limits });

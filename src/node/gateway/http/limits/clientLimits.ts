@@ -19,6 +19,8 @@ export interface Caller {
   onLeave(listener: () => void): void;
   /** API-16: called when the node has accepted a transaction that this lease's submitter signed. */
   usedLease(lease: bigint): void;
+  /** API-9: queues the part of a handler that reads a payload, for a route that also waits for something else. */
+  readPayload<T>(read: () => Promise<T>): Promise<T>;
 }
 
 export interface ResponseBody {
@@ -79,6 +81,10 @@ export class ClientLimits {
     return {
       address,
       usedLease: (lease) => this.lessees.used(address, lease),
+      readPayload: (read) => {
+        this.unsent.assertRoom(address);
+        return this.#payloadQueue.take(address, read);
+      },
       onLeave: (listener) => whenClosed(raw, request.socket, listener),
     };
   }

@@ -9,8 +9,10 @@ import type { NamespaceBlock } from "../../../../protocol/lightclient/confirmati
 import type { FinalizedHeader } from "../../../../protocol/lightclient/finalizedHeader.ts";
 import { Epoch, Height } from "../../../../protocol/scalars.ts";
 import { ProblemError } from "../errors/problem.ts";
+import { calldataHandlers } from "./calldataHandlers.ts";
 import { createChainReader, type ChainReader } from "./chainReader.ts";
 import { confirmationHandlers } from "./confirmationHandlers.ts";
+import type { ReadRing } from "./l1Ring.ts";
 import { submitHandlers } from "./submitHandlers.ts";
 import type { Handlers } from "./table.ts";
 import type { Waiters } from "./waiters.ts";
@@ -31,11 +33,13 @@ export function createHandlers(
   waiters: Waiters,
   config: ClusterConfig,
   network: PublicNetwork | undefined,
+  readRing: ReadRing,
 ): Handlers {
   const reader = createChainReader(queries);
   return {
     ...submitHandlers(queries, reader, waiters, config.limits),
     ...confirmationHandlers(queries, reader, waiters),
+    ...calldataHandlers(queries, reader, readRing, network?.confirmationVerifier),
     ...blockHandlers(queries, reader),
     ...finalityHandlers(queries, reader),
     getNetwork: () => {

@@ -1,5 +1,6 @@
 import * as z from "zod";
 
+import * as Calldata from "../../../../protocol/api/calldata.ts";
 import * as Scalar from "../../../../protocol/api/scalars.ts";
 import * as Views from "../../../../protocol/api/views.ts";
 import * as Wire from "../../../../protocol/api/wire.ts";
@@ -81,10 +82,32 @@ export const routes = {
   getConfirmation: {
     ...GET_OF_PAYLOAD,
     path: "/v1/namespaces/:namespace/transactions/:hash/confirmation",
-    summary: "A proof that a transaction was confirmed, verifiable offline or on L1.",
+    summary: "A proof that a transaction was confirmed, verifiable offline. `/calldata` encodes it for contracts.",
     params: z.strictObject({ namespace: Scalar.namespaceId, hash: Scalar.hash }),
     query: z.strictObject({ anchor }),
     response: Wire.confirmation,
+  },
+  getCalldata: {
+    ...GET,
+    path: "/v1/namespaces/:namespace/transactions/:hash/calldata",
+    summary:
+      "A transaction's proof as the bytes that contracts take, by default against a checkpoint that L1 keeps. `validity` says how long it lasts.",
+    params: z.strictObject({ namespace: Scalar.namespaceId, hash: Scalar.hash }),
+    query: z
+      .strictObject({
+        kind: Calldata.proofKind.optional(),
+        checkpoint: Scalar.height.optional(),
+        position: Calldata.position.optional(),
+      })
+      .refine(
+        (query) => (query.checkpoint === undefined) === (query.position === undefined),
+        "specify both checkpoint and position, or neither",
+      )
+      .refine(
+        (query) => query.kind !== "certificate" || query.checkpoint === undefined,
+        "a proof by certificate has no checkpoint",
+      ),
+    response: Calldata.encodedProof,
   },
   getExtent: {
     ...GET,
