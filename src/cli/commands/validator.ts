@@ -16,7 +16,7 @@ export function addRegister(program: Command): void {
     .requiredOption("--key-dir <directory>", "keys of the validator (crema keygen)")
     .requiredOption("--key-password-file <file>", "file whose first line is their password")
     .requiredOption("--operator <address>", "L1 account that will register and manage the validator", recipientAddress)
-    .requiredOption("--address <multiaddr>", "where other nodes reach this validator, e.g. /dns4/v.example/tcp/7000")
+    .requiredOption("--address <address>", "where other nodes reach it: v.example:7000, or /dns4/v.example/tcp/7000")
     .requiredOption("--address-book <file>", "addresses of the contracts")
     .requiredOption("--out <file>", "registration to write")
     .action(lazy(async () => (await import("../staking/register.ts")).sign));
@@ -93,7 +93,7 @@ export function addValidator(program: Command): void {
 function addProfile(command: Command): void {
   const named = command
     .description("set the name and the website that delegators see")
-    .requiredOption("--name <name>", "Latin letters and digits, at most 31 characters; empty for none")
+    .requiredOption("--name <name>", "Latin letters, digits and simple punctuation, at most 31 bytes; empty for none")
     .option("--website <domain>", "such as oldferry.example", "");
   addTransactionAction(named, async () => (await import("../staking/profile.ts")).setProfile);
 }

@@ -13,6 +13,7 @@ import { parseRegistrationFile, signRegistration, type RegistrationFile } from "
 import { percent } from "../output/format.ts";
 import { report, type ReportOptions } from "../output/report.ts";
 import type { Account, AccountOptions } from "./connection.ts";
+import { toMultiaddr } from "./nodeAddress.ts";
 import type { Plan } from "./plan.ts";
 import { unbondingOf } from "./terms.ts";
 
@@ -32,6 +33,7 @@ interface SendOptions extends AccountOptions {
 
 export async function sign(options: SignOptions): Promise<void> {
   const { operator } = options;
+  const address = toMultiaddr(options.address);
   const book = readAddressBook(options.addressBook);
   const bls = await openBls();
   const registration = signRegistration(bls, {
@@ -39,7 +41,7 @@ export async function sign(options: SignOptions): Promise<void> {
     operator,
     l1ChainId: book.chainId,
     stakeTable: book.stakeTable,
-    address: options.address,
+    address,
   });
   writeFileDurably(options.out, `${JSON.stringify(registration, null, 2)}\n`);
   const { keyHash } = registration;

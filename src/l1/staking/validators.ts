@@ -2,7 +2,7 @@ import { systemClock } from "../../base/runtime/clock.ts";
 import type { StakeTable } from "../contracts.ts";
 import { atOneBlock } from "../rpc/atOneBlock.ts";
 import { mapInBatches, numbersFrom } from "../rpc/ranges.ts";
-import { normalizeName, readProfile } from "./profile.ts";
+import { lookAlikeKeys, readProfile } from "./profile.ts";
 import type { Validator } from "./stakeData.ts";
 import { isOpen, partOf } from "./stakeRules.ts";
 import type { StakeSource } from "./stakeSource.ts";
@@ -37,11 +37,11 @@ export async function readValidators(source: StakeSource): Promise<readonly Vali
   // `Map.groupBy` is missing in Node 20.
   const alike = new Map<string, readonly number[]>();
   for (const { id, name } of found.filter(isOpen)) {
-    if (name !== "") alike.set(normalizeName(name), [...(alike.get(normalizeName(name)) ?? []), id]);
+    for (const key of lookAlikeKeys(name)) alike.set(key, [...(alike.get(key) ?? []), id]);
   }
   return found.map((each) => {
-    const namesakes = isOpen(each) ? (alike.get(normalizeName(each.name)) ?? []) : [];
-    return { ...each, namesakes: namesakes.filter((id) => id !== each.id) };
+    const namesakes = isOpen(each) ? lookAlikeKeys(each.name).flatMap((key) => alike.get(key) ?? []) : [];
+    return { ...each, namesakes: [...new Set(namesakes)].filter((id) => id !== each.id) };
   });
 }
 
