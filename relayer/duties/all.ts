@@ -9,6 +9,7 @@ import { createPost } from "./post.ts";
 import { createProofProbe } from "./proofProbe.ts";
 import { createResume } from "./resume.ts";
 import { pay, rotate, settle } from "./stakeTable.ts";
+import { yielding } from "./yielding.ts";
 
 /** The interval in rounds for duties that make many requests or are due only daily. Providers charge per request. */
 const INFREQUENT_ROUNDS = 3;
@@ -35,12 +36,12 @@ export function createDuties(sources: Sources): readonly ScheduledDuty[] {
     { name: "post", duty: createPost(installation) },
     { name: "evidence", duty: createEvidence() },
     { name: "resume", duty: createResume(installation) },
-    { name: "rotate", duty: rotate },
+    { name: "rotate", duty: yielding("rotate", rotate) },
     { name: "freeze by history", duty: freezeByHistory, everyRounds: 2 },
     { name: "freeze slashed", duty: freezeSlashed, everyRounds: INFREQUENT_ROUNDS },
     { name: "outage", duty: recordOutage, everyRounds: INFREQUENT_ROUNDS },
     { name: "settle", duty: settle, everyRounds: INFREQUENT_ROUNDS },
-    { name: "pay", duty: pay, everyRounds: INFREQUENT_ROUNDS },
+    { name: "pay", duty: yielding("pay", pay), everyRounds: INFREQUENT_ROUNDS },
     { name: "copy freeze", duty: createCopyFreeze(installation), everyRounds: INFREQUENT_ROUNDS },
   ];
   return withSources(duties, sources);

@@ -242,8 +242,9 @@ export class TxManager {
       case "safe":
         return outbox.commit([{ ...slot, status: "safe" }]);
       case "finalized": {
-        logger.info("transaction finalized", fields);
-        const isDone = record !== undefined && slot.mined?.succeeded === true;
+        const isSuccess = slot.mined?.succeeded === true;
+        logger.info(isSuccess ? "transaction finalized" : "reverted transaction finalized", fields);
+        const isDone = record !== undefined && isSuccess;
         return outbox.commit([
           { ...slot, status: "finalized" },
           ...(isDone ? [{ ...record, state: "final" } as const] : []),
@@ -285,7 +286,9 @@ export class TxManager {
     observer.mined(receipt, record?.gasLimit ?? null);
     const { hash, blockNumber, gasUsed, succeeded: isSuccess } = receipt;
     const label = this.#labelOf(next);
-    logger.info("transaction mined", { label, nonce: slot.nonce, hash, blockNumber, gasUsed, succeeded: isSuccess });
+    const fields = { label, nonce: slot.nonce, hash, blockNumber, gasUsed, succeeded: isSuccess };
+    if (isSuccess) logger.info("transaction mined", fields);
+    else logger.warn("transaction reverted", fields);
   }
 
   /** TX-7: sends a replacement transaction with the same nonce. */

@@ -13,7 +13,7 @@ import type { Signer } from "../../../relayer/tx/signer.ts";
 import { TxManager, type TxLimits, type TxObserver } from "../../../relayer/tx/txManager.ts";
 import { quantity } from "../../../src/base/codec/schemas.ts";
 import { systemClock } from "../../../src/base/runtime/clock.ts";
-import { silentLogger } from "../../../src/base/runtime/logger.ts";
+import { silentLogger, type Logger } from "../../../src/base/runtime/logger.ts";
 import { createL1Client } from "../../../src/l1/rpc/l1Client.ts";
 import { CHAIN_ID, startAnvil, type Anvil } from "../../support/anvil.ts";
 import { manualClock, type ManualClock } from "../../support/manualClock.ts";
@@ -51,7 +51,7 @@ export interface TxWorld {
   /** Builds a call that succeeds. `name` makes it unique. */
   intent(name: string, over?: Partial<Intent>): Intent;
   /** Forgets everything in memory and opens the outbox again, as a restart does. */
-  restart(over?: Partial<{ chain: Chain; signer: Signer; limits: TxLimits }>): Promise<void>;
+  restart(over?: Partial<{ chain: Chain; signer: Signer; limits: TxLimits; logger: Logger }>): Promise<void>;
   pool(): Promise<readonly PoolEntry[]>;
   close(): Promise<void>;
 }
@@ -89,7 +89,7 @@ export async function createTxWorld(anvil: Anvil): Promise<TxWorld> {
   const events: string[] = [];
   let store: LevelStore = await openLevelStore(folder.path);
 
-  async function build(over: Partial<{ chain: Chain; signer: Signer; limits: TxLimits }> = {}) {
+  async function build(over: Partial<{ chain: Chain; signer: Signer; limits: TxLimits; logger: Logger }> = {}) {
     const outbox = await Outbox.open([store]);
     const manager = new TxManager(
       {
@@ -98,7 +98,7 @@ export async function createTxWorld(anvil: Anvil): Promise<TxWorld> {
         outbox,
         lock: localLock,
         clock,
-        logger: silentLogger,
+        logger: over.logger ?? silentLogger,
         observer: observe(events),
         classify: (data) => classifyRevert([], data),
       },

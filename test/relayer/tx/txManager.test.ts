@@ -1,9 +1,10 @@
 import { Transaction, Wallet } from "ethers";
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from "vitest";
 
 import { localSigner } from "../../../relayer/keys/localSigner.ts";
 import { REVERTS_MAX } from "../../../relayer/tx/transitions.ts";
 import { ATTEMPTS_MAX, UNEXPLAINED_FOR_MS } from "../../../relayer/tx/txManager.ts";
+import { silentLogger } from "../../../src/base/runtime/logger.ts";
 import { L1UnavailableError } from "../../../src/l1/rpc/l1Errors.ts";
 import type { Anvil } from "../../support/anvil.ts";
 import { until } from "../../support/until.ts";
@@ -279,6 +280,8 @@ describe("the transaction manager against a real L1 node", () => {
   });
 
   it("TX-4: a transaction that reverts is paid for once: L1 reports the reason, and the call is not sent again", async () => {
+    const warn = vi.fn();
+    await world.restart({ logger: { ...silentLogger, warn } });
     const reverting = world.intent("boom", { to: "0x00000000000000000000000000000000000000bb" });
     // Succeeds in the preflight, but reverts when mined, because the code is deployed in between.
     await world.manager.offer(reverting);
@@ -286,6 +289,7 @@ describe("the transaction manager against a real L1 node", () => {
     await world.anvil.rpc("anvil_setCode", [reverting.to, REFUSING]);
     await world.anvil.mine();
     await world.manager.tick();
+    expect(warn.mock.calls).toMatchObject([["transaction reverted", { label: "boom" }]]);
     const refused = { kind: "dropped", verdict: "unrecoverable", error: "unknown error 0xdeadbeef" };
     expect(world.manager.status(reverting.id)).toMatchObject(refused);
     for (let i = 0; i < 3; i++) {
