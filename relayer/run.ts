@@ -1,6 +1,7 @@
 import { accessSync, constants, mkdirSync } from "node:fs";
 
 import { ConfigError } from "../src/base/config/configTable.ts";
+import type { Warn } from "../src/base/config/warnings.ts";
 import { systemClock } from "../src/base/runtime/clock.ts";
 import { codeOf, messageOf } from "../src/base/runtime/errors.ts";
 import { needsOperator } from "../src/base/runtime/exitCode.ts";
@@ -39,13 +40,13 @@ export interface Running {
 }
 
 /** Returns what the relayer would send now, on every chain. */
-export async function runDry(config: RelayerConfig, logger: Logger): Promise<object> {
+export async function runDry(config: RelayerConfig, logger: Logger, warn: Warn): Promise<object> {
   const { ports, remotes } = await connect(config, createMetrics(systemClock), logger);
   const otherChains: Record<string, object> = {};
   for (const remote of remotes) {
-    otherChains[String(remote.ports.chain.chainId)] = await dryRun(remote.config, remote.ports, logger);
+    otherChains[String(remote.ports.chain.chainId)] = await dryRun(remote.config, remote.ports, logger, warn);
   }
-  const onL1 = await dryRun(config, ports, logger);
+  const onL1 = await dryRun(config, ports, logger, warn);
   for (const each of [ports, ...remotes.map((remote) => remote.ports)]) each.close();
   return { ...onL1, otherChains };
 }

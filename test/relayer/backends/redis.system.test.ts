@@ -1,8 +1,10 @@
 import { Redis } from "ioredis";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
+import { freePorts } from "../../../localnet/ports.ts";
 import { BackendError, BackendUnavailableError, type QueueBackend } from "../../../relayer/backends/backend.ts";
 import { redisBackend } from "../../../relayer/backends/redis.ts";
+import { checkRedis } from "../../../relayer/checkConfig.ts";
 import { standalone, toIntent } from "../../../relayer/duties/drafts.ts";
 import { openQueue, startWorker } from "../../../relayer/queue.ts";
 import { takeRedisLock, type RedisLock } from "../../../relayer/tx/keyLock.ts";
@@ -181,6 +183,17 @@ describe.runIf(presentBackends().includes("redis"))("Redis as operators run it",
         expect(error).toBeInstanceOf(BackendError);
         expect(String(error)).toContain(message);
       }
+    });
+
+    it("`config check` fails for a wrong password, but only warns if nothing answers", async () => {
+      const { url, port } = await serve();
+      expect(await checkRedis({ queue: "auto", redisUrl: url })).toEqual([]);
+      const redisUrl = `redis://:wrong@127.0.0.1:${String(port)}`;
+      await expect(checkRedis({ queue: "auto", redisUrl })).rejects.toThrow(BackendError);
+      expect(await checkRedis({ queue: "pglite", redisUrl })).toEqual([]);
+      const [unused] = await freePorts(1);
+      const warnings = await checkRedis({ queue: "redis", redisUrl: `redis://127.0.0.1:${String(unused)}` });
+      expect(warnings.join()).toContain("REDIS_URL could not be checked");
     });
 
     it("a cluster", async () => {
