@@ -1,14 +1,17 @@
 import { redacted } from "../src/base/config/configTable.ts";
+import { warnOfInput } from "../src/base/config/warnings.ts";
 import { displayUrl, urlBelow } from "../src/base/http/httpAddress.ts";
 import { sendRequest } from "../src/base/http/request.ts";
 import { exitNow, setExitCode } from "../src/base/program/exit.ts";
+import type { Flags } from "../src/base/program/options.ts";
 import { runService } from "../src/base/program/service.ts";
-import { print, printNotice } from "../src/base/program/terminal.ts";
+import { isReadByPerson, print, printNotice } from "../src/base/program/terminal.ts";
 import { systemClock } from "../src/base/runtime/clock.ts";
 import { EXIT_FAILURE, ExpectedError } from "../src/base/runtime/exitCode.ts";
 import { jsonLogger, type Logger } from "../src/base/runtime/logger.ts";
 import { aborted } from "../src/base/runtime/timeLimit.ts";
 import { TABLE, type RelayerConfig } from "./config.ts";
+import { describeStatus } from "./describeStatus.ts";
 import { findAdminToken } from "./http/secrets.ts";
 
 /** What the relayer's commands do. Most of them only send a request, so the others load their own code. */
@@ -46,7 +49,7 @@ export async function run(config: RelayerConfig, path: string): Promise<void> {
 
 export async function printDryRun(config: RelayerConfig): Promise<void> {
   const { runDry } = await import("./run.ts");
-  print(JSON.stringify(await runDry(config, loggerFor(config)), null, 2));
+  print(JSON.stringify(await runDry(config, loggerFor(config), warnOfInput), null, 2));
 }
 
 export async function check(config: RelayerConfig): Promise<void> {
@@ -66,8 +69,17 @@ export async function printConfig(config: RelayerConfig): Promise<void> {
   print(JSON.stringify(redacted(TABLE, config), asConfigured, 2));
 }
 
+export function showStatus(config: RelayerConfig, flags: Flags): Promise<void> {
+  return ask(config, "GET", "/status", isReadByPerson({ json: flags["json"] }) ? describeStatus : undefined);
+}
+
 /** Sends a request to the running relayer with this configuration, and prints the response. */
-export async function ask(config: RelayerConfig, method: "GET" | "POST", path: string): Promise<void> {
+export async function ask(
+  config: RelayerConfig,
+  method: "GET" | "POST",
+  path: string,
+  describe?: (answer: unknown) => string | undefined,
+): Promise<void> {
   const host = config.httpHost.includes(":") ? `[${config.httpHost}]` : config.httpHost;
   const base = config.httpUrl ?? `http://${host}:${config.httpPort}`;
   const address = displayUrl(base);
@@ -82,6 +94,6 @@ export async function ask(config: RelayerConfig, method: "GET" | "POST", path: s
   const answer = response.json();
   if (answer === undefined)
     throw new NoAnswerError(`the server at ${address} is not a relayer (HTTP ${response.status})`);
-  print(JSON.stringify(answer, null, 2));
+  print(describe?.(answer) ?? JSON.stringify(answer, null, 2));
   if (!response.isOk) setExitCode(EXIT_FAILURE);
 }

@@ -27,9 +27,9 @@ export function createRelayerCommand(name = "crema-relayer"): Command {
   );
   addCommand(group, "print", "print all settings except secrets", (actions, config) => actions.printConfig(config));
 
-  addCommand(program, "status", "print the status of the running relayer", (actions, config) =>
-    actions.ask(config, "GET", "/status"),
-  );
+  addCommand(program, "status", "print the status of the running relayer", (actions, config, flags) =>
+    actions.showStatus(config, flags),
+  ).option("--json", "print JSON, even on a terminal");
   addCommand(program, "retry", "retry failed jobs and reverted transactions", (actions, config) =>
     actions.ask(config, "POST", "/admin/retry"),
   );

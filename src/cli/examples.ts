@@ -67,6 +67,7 @@ export const EXAMPLES: Readonly<Record<string, string>> = {
   "op-order run": "--config order.yaml",
   "op-tags run": "--config tags.yaml",
   "op-signer run": "--config signer.yaml",
+  "op-signer status": "",
   "op-signer keygen": "--record-dir record --chain-id 901 --out bond.key",
   "op-signer record": "--record-dir record --chain-id 901 --bond-key-file bond.key --above 1200000",
   "market-maker run": "--config market-maker.yaml",

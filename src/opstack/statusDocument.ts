@@ -13,20 +13,35 @@ export interface StatusRequest {
 }
 
 /** Reads a sidecar's `/status`. The error says why that failed, without the secrets in the URL. */
-export async function readSidecarStatus<S extends z.ZodType>(request: StatusRequest, schema: S): Promise<z.output<S>> {
+export function readSidecarStatus<S extends z.ZodType>(request: StatusRequest, schema: S): Promise<z.output<S>> {
+  return readStatus("sidecar", "/status", request, schema);
+}
+
+/** Reads a bond signer's status from `/readyz`, because its `/status` does not say whether it is ready. */
+export function readSignerStatus<S extends z.ZodType>(request: StatusRequest, schema: S): Promise<z.output<S>> {
+  return readStatus("signer", "/readyz", request, schema);
+}
+
+async function readStatus<S extends z.ZodType>(
+  program: "sidecar" | "signer",
+  path: "/status" | "/readyz",
+  request: StatusRequest,
+  schema: S,
+): Promise<z.output<S>> {
   const { url, timeoutMs, fetch } = request;
   try {
     const response = await sendRequest({
-      url: urlBelow(url, "/status"),
+      url: urlBelow(url, path),
       timeoutMs,
       responseBytesMax: ANSWER_BYTES_MAX,
       fetch,
     });
-    if (!response.isOk) throw new Error(`it returned HTTP ${String(response.status)}`);
+    const isNotReady = path === "/readyz" && response.status === 503;
+    if (!response.isOk && !isNotReady) throw new Error(`it returned HTTP ${String(response.status)}`);
     const parsed = schema.safeParse(response.json());
-    if (!parsed.success) throw new Error("the response is not a sidecar's status");
+    if (!parsed.success) throw new Error(`the response is not a ${program}'s status`);
     return parsed.data;
   } catch (error) {
-    throw new Error(`cannot reach a sidecar at ${displayUrl(url)}: ${messageOf(error)}`, { cause: error });
+    throw new Error(`cannot reach a ${program} at ${displayUrl(url)}: ${messageOf(error)}`, { cause: error });
   }
 }

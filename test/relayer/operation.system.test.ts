@@ -5,6 +5,7 @@ import { fileURLToPath } from "node:url";
 
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
+import { describeStatus } from "../../relayer/describeStatus.ts";
 import { until } from "../support/until.ts";
 import { createWorld, RELAYER_KEY, type World } from "./support/world.ts";
 import type { RelayerProcess } from "./support/relayerProcess.ts";
@@ -35,14 +36,14 @@ describe("operation of a running relayer", () => {
   });
 
   /** One command with the settings of the running relayer. */
-  async function command(args: readonly string[], url = ""): Promise<{ readonly out: string }> {
+  async function command(args: readonly string[], url = "", key = RELAYER_KEY): Promise<{ readonly out: string }> {
     const env = {
       PATH: process.env["PATH"] ?? "",
       CREMA_L1_URLS: world.anvil.url,
       CREMA_NODE_URLS: world.node.url,
       CREMA_ADDRESS_BOOK: join(world.dataDir, "addresses.json"),
       CREMA_DATA_DIR: world.dataDir,
-      CREMA_RELAYER_KEY: RELAYER_KEY,
+      CREMA_RELAYER_KEY: key,
       CREMA_HTTP_URL: url,
       CREMA_HTTP_PORT: new URL(http).port,
     };
@@ -117,6 +118,22 @@ describe("operation of a running relayer", () => {
     });
     expect(await world.nonce()).toBe(nonce);
     await command(["drain", "--off"]);
+  });
+
+  it("a dry run does not say that L1 accepts the calls of an account without ether", async () => {
+    await command(["drain"]);
+    world.chain.grow(2);
+    const { out } = await command(["run", "--dry-run"], "", `0x${"42".repeat(32)}`);
+    expect(out).toContain('"l1": "unfunded: the account cannot pay the fee"');
+    expect(out).not.toContain('"accepts"');
+    await command(["drain", "--off"]);
+  });
+
+  it("the status can be put into words", async () => {
+    const { out } = await command(["status", "--json"]);
+    expect(describeStatus(JSON.parse(out))).toMatch(
+      /^The relayer is .*\n\nOn L1, it is active\.\n {2}posted block {2}\d+/s,
+    );
   });
 
   it("SIGTERM to npm shuts the relayer down cleanly", async () => {

@@ -34,6 +34,11 @@ export function lineWidth(): number {
   return Math.min(LINE_WIDTH_MAX, process.stderr.isTTY ? process.stderr.columns : LINE_WIDTH_MAX);
 }
 
+/** Scripts rely on what some commands print without `--json`, so those commands use prose only on a terminal. */
+export function isReadByPerson({ json }: { readonly json?: unknown }): boolean {
+  return json !== true && process.stdout.isTTY;
+}
+
 /** Returns whether the terminal is interactive. */
 export function canAsk(): boolean {
   return process.stdin.isTTY && process.stderr.isTTY;

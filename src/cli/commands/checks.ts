@@ -1,4 +1,4 @@
-import type { Command } from "commander";
+import { Option, type Command } from "commander";
 
 import { lazy } from "../../base/program/lazy.ts";
 import { addSettings } from "../../base/program/options.ts";
@@ -36,9 +36,11 @@ Exit codes:
 /** `crema members` lists the addresses that a firewall must allow to reach the validator port. */
 export function addMembers(program: Command): void {
   addJsonOption(program.command("members"))
-    .description("list the addresses of the other validators, and whether the running node is connected to them")
+    .description("list the other validators, their addresses, and whether the running node is connected to them")
     .requiredOption("--data-dir <directory>", "data directory of the running node")
-    .action(lazy(async () => (await import("../node/health.ts")).showMembers));
+    .addOption(new Option("--address-book <file>", "with --l1-url, shows their names").env("CREMA_ADDRESS_BOOK"))
+    .addOption(new Option("--l1-url <url>", "Ethereum endpoint").env("CREMA_L1_URL"))
+    .action(lazy(async () => (await import("../node/members.ts")).showMembers));
 }
 
 /** `crema genesis` and `crema config` check configuration files. */

@@ -1,7 +1,7 @@
 import type { Command } from "commander";
 
 import { lazy } from "../../base/program/lazy.ts";
-import { addSettings, wholeNumber } from "../../base/program/options.ts";
+import { addSettings, httpUrl, wholeNumber } from "../../base/program/options.ts";
 import { SIGNER_FIELDS } from "../../opstack/bond/config.ts";
 import { addJsonOption } from "./sharedOptions.ts";
 
@@ -11,6 +11,7 @@ export function addOpSigner(program: Command): void {
     .command("op-signer")
     .description("sign confirmed blocks of an OP Stack chain for its sequencer's bond");
   addRun(group);
+  addStatus(group);
   addKeygen(group);
   addRecord(group);
 }
@@ -18,6 +19,15 @@ export function addOpSigner(program: Command): void {
 function addRun(group: Command): void {
   const command = group.command("run").description("sign each block that Crema has confirmed; one process per chain");
   addSettings(command, SIGNER_FIELDS).action(lazy(async () => (await import("../opStack/bondSigner.ts")).serveSigner));
+}
+
+function addStatus(group: Command): void {
+  group
+    .command("status")
+    .description("show in one sentence what a signer is doing")
+    .option("--url <address>", "the address of its status server", httpUrl, "http://127.0.0.1:7320")
+    .option("--json", "print everything as JSON")
+    .action(lazy(async () => (await import("../opStack/status.ts")).showSignerStatus));
 }
 
 function recordCommand(group: Command, name: string): Command {

@@ -1,7 +1,7 @@
 import { setExitCode } from "../../base/program/exit.ts";
-import { requestHealth, requestWarnings, askForMembers } from "../../node/admin/adminClient.ts";
+import { requestHealth, requestWarnings } from "../../node/admin/adminClient.ts";
 import type { HealthAtHeight } from "../../node/admin/adminMessages.ts";
-import { report, table, type ReportOptions } from "../output/report.ts";
+import { report, type ReportOptions } from "../output/report.ts";
 import { EXIT_NEEDS_OPERATOR, EXIT_NOT_READY } from "./healthCodes.ts";
 
 /** `crema health`. */
@@ -40,13 +40,4 @@ export function describeHealth(
     ...lines,
     ...warnings.map((warning) => `Warning: ${warning}`),
   ].join("\n");
-}
-
-/** `crema members`. */
-export async function showMembers(options: ReportOptions & { readonly dataDir: string }): Promise<void> {
-  const members = await askForMembers(options.dataDir);
-  const rows = members.map(
-    ({ address, connected }) => [address ?? "unknown", connected ? "connected" : "not connected"] as const,
-  );
-  report(options, { text: table(rows), value: { members } });
 }

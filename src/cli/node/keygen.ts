@@ -1,5 +1,4 @@
 import { toHex } from "../../base/codec/hex.ts";
-import { expandHome } from "../../base/config/paths.ts";
 import { keyHash } from "../../base/crypto/bls.ts";
 import { readNewPassword } from "../../base/program/keystore.ts";
 import { busy } from "../../base/program/terminal.ts";
@@ -23,7 +22,7 @@ export async function keygen(options: Options): Promise<void> {
   const password = await readNewPassword(options.keyPasswordFile);
   const making = createValidatorKeys({
     fileSystem: nodeFileSystem,
-    directory: expandHome(options.keyDir),
+    directory: options.keyDir,
     password,
     genesis,
     random: systemRandom,

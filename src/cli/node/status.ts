@@ -1,7 +1,9 @@
 import { displayUrl, urlBelow, withoutSecrets } from "../../base/http/httpAddress.ts";
 import { NoResponseError, sendRequest, type HttpResponse } from "../../base/http/request.ts";
-import { print } from "../../base/program/terminal.ts";
+import { isReadByPerson, print } from "../../base/program/terminal.ts";
+import { systemClock } from "../../base/runtime/clock.ts";
 import { messageOf } from "../../base/runtime/errors.ts";
+import { describeStatus } from "./describeStatus.ts";
 
 const TIMEOUT_MS = 5_000;
 const BODY_BYTES_MAX = 64 * 1024;
@@ -13,7 +15,9 @@ class StatusError extends Error {
 /** `crema status`. */
 export async function showStatus(options: { readonly apiUrl: string; readonly json?: boolean }): Promise<void> {
   const status = await readStatus(options.apiUrl);
-  if (options.json === true) print(JSON.stringify(status));
+  const text = isReadByPerson(options) ? describeStatus(status, systemClock.wallMs()) : undefined;
+  if (text !== undefined) print(text);
+  else if (options.json === true) print(JSON.stringify(status));
   else for (const [name, value] of Object.entries(status)) print(`${name.padEnd(16)} ${show(value)}`);
 }
 

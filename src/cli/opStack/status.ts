@@ -3,14 +3,27 @@ import * as z from "zod";
 import { setExitCode } from "../../base/program/exit.ts";
 import { print } from "../../base/program/terminal.ts";
 import { EXIT_FAILURE } from "../../base/runtime/exitCode.ts";
-import { readSidecarStatus } from "../../opstack/statusDocument.ts";
+import { readSidecarStatus, readSignerStatus } from "../../opstack/statusDocument.ts";
 
 const answer = z.looseObject({ status: z.string(), isReady: z.boolean() });
+const signerAnswer = z.looseObject({ status: z.string(), ready: z.boolean() });
 const TIMEOUT_MS = 5_000;
 
+interface Options {
+  readonly url: string;
+  readonly json?: boolean;
+}
+
 /** `crema op-sidecar status`. */
-export async function showStatus({ url, json }: { readonly url: string; readonly json?: boolean }): Promise<void> {
+export async function showStatus({ url, json }: Options): Promise<void> {
   const status = await readSidecarStatus({ url, fetch, timeoutMs: TIMEOUT_MS }, answer);
   print(json === true ? JSON.stringify(status) : status.status);
   if (!status.isReady) setExitCode(EXIT_FAILURE);
+}
+
+/** `crema op-signer status`. */
+export async function showSignerStatus({ url, json }: Options): Promise<void> {
+  const status = await readSignerStatus({ url, fetch, timeoutMs: TIMEOUT_MS }, signerAnswer);
+  print(json === true ? JSON.stringify(status) : status.status);
+  if (!status.ready) setExitCode(EXIT_FAILURE);
 }

@@ -27,9 +27,11 @@ export const healthBody = z.object({
     .readonly(),
 });
 
-export const membersBody = z.array(z.object({ address: z.string().nullable(), connected: z.boolean() }));
+export const membersBody = z.array(
+  z.object({ address: z.string().nullable(), connected: z.boolean(), validator: z.int().optional() }),
+);
 
-/** The addresses of the other members, from L1. */
+/** The other members, from L1. A node of the first release does not send their numbers. */
 export type Members = z.output<typeof membersBody>;
 
 /** The health of a node, and the height of its newest final block. */

@@ -35,8 +35,9 @@ export function healthLog(logger: Logger, clock: Clock): (health: Health, warnin
       return;
     }
     const isGrave = found.some(({ code, isLasting }) => isLasting || GRAVE.includes(code));
-    const level = found.every(({ code }) => EXPECTED.includes(code)) ? "info" : "warn";
-    const reasons = found.map(({ message }) => message).join(" ");
-    logger[isGrave ? "error" : level]("the node is unhealthy", { duty, problems, reasons });
+    const isExpected = !isGrave && found.every(({ code }) => EXPECTED.includes(code));
+    const fields = { duty, problems, reasons: found.map(({ message }) => message).join(" ") };
+    if (isExpected) logger.info("the node is not ready", fields);
+    else logger[isGrave ? "error" : "warn"]("the node is unhealthy", fields);
   };
 }

@@ -1,4 +1,6 @@
+import type { L1View } from "../../l1/follower/l1View.ts";
 import type { Committee } from "../../protocol/Committee.ts";
+import { CommitteeId } from "../../protocol/scalars.ts";
 import { parseAddress } from "../network/networkField.ts";
 import { peerIdFromKey, type Peer, type PeerId, type Transport } from "../network/transport.ts";
 
@@ -25,6 +27,25 @@ export function peersOf(committees: readonly (Committee | undefined)[], self: Pe
     }
   }
   return peers.delete(self) ? [...peers.values()] : [];
+}
+
+/** How many committees are searched for a peer. The current one is rarely more than one behind the newest. */
+const COMMITTEES_SEARCHED_MAX = 32n;
+
+/** The numbers of the validators in the newest committees, by their transport keys. */
+export function validatorsByPeer(
+  l1: Pick<L1View, "finalized" | "newestCommitteeAt" | "committee">,
+): Map<PeerId, number> {
+  const anchor = l1.finalized();
+  const newest = (anchor && l1.newestCommitteeAt(anchor.number)) ?? 0n;
+  const numbers = new Map<PeerId, number>();
+  for (let id: bigint = newest; id > 0n && id > newest - COMMITTEES_SEARCHED_MAX; id--) {
+    for (const { transportKey, validator } of l1.committee(CommitteeId(id))?.members ?? []) {
+      const peer = peerIdFromKey(transportKey);
+      if (!numbers.has(peer)) numbers.set(peer, Number(validator));
+    }
+  }
+  return numbers;
 }
 
 /** Updates the peers of the transport when the committees change. */

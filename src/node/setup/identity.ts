@@ -1,5 +1,4 @@
 import { ConfigError } from "../../base/config/configTable.ts";
-import { expandHome } from "../../base/config/paths.ts";
 import type { Bls } from "../../base/crypto/bls.ts";
 import type { Hash } from "../../base/crypto/hash.ts";
 import { KeystoreError, readPasswordFile } from "../../base/program/keystore.ts";
@@ -44,7 +43,7 @@ export async function openDirectory({
   if (keyPasswordFile === null)
     throw new ConfigError(["keyPasswordFile is missing: it is needed to decrypt the keys in keyDir"]);
   const password = await configured("keyPasswordFile", readPasswordFile(keyPasswordFile));
-  return { directory: expandHome(keyDir), password };
+  return { directory: keyDir, password };
 }
 
 /** Converts errors caused by a wrong setting into a `ConfigError`. */

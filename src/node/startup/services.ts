@@ -1,10 +1,12 @@
 import { join } from "node:path";
 
 import { mayPass } from "../../base/runtime/mayPass.ts";
+import type { L1View } from "../../l1/follower/l1View.ts";
 import type { Health, NodeStatus } from "../../protocol/api/health.ts";
 import { openAdminSocket, type AdminCommands } from "../admin/adminSocket.ts";
 import type { Core } from "../core/core.ts";
 import type { HealthWatch } from "../health/health.ts";
+import { validatorsByPeer } from "../mesh/committeePeers.ts";
 import { storeSize } from "../metrics/storeSize.ts";
 import type { TlsTransport } from "../network/tlsTransport.ts";
 import { BLOCKS_DIRECTORY, INDEX_FILE, JOURNAL_DIRECTORY, PAYLOADS_DIRECTORY } from "../setup/openStorage.ts";
@@ -16,14 +18,18 @@ import type { Context } from "./context.ts";
 /** If the socket path is too long, the node logs a warning and runs without an admin socket. */
 export async function openAdmin(
   context: Context,
-  core: Core,
-  transport: TlsTransport,
+  { core, transport, l1 }: { readonly core: Core; readonly transport: TlsTransport; readonly l1: L1View },
   health: HealthWatch,
   warnings: () => readonly string[],
 ): Promise<void> {
   const { config, ports, parts } = context;
   const commands: AdminCommands = {
-    members: () => transport.peers().map(({ address, connected }) => ({ address, connected })),
+    members: () => {
+      const numbers = validatorsByPeer(l1);
+      return transport
+        .peers()
+        .map(({ id, address, connected }) => ({ address, connected, validator: numbers.get(id) }));
+    },
     warnings,
     signResume: (request) => core.signResume(request),
     health: () => {

@@ -86,7 +86,10 @@ export async function startParts(context: Context): Promise<Started> {
       cancel();
     },
   );
-  await openAdmin(context, core, transport, health, () => [...health.warnings(), ...gateway.warnings()]);
+  await openAdmin(context, { core, transport, l1: follower }, health, () => [
+    ...health.warnings(),
+    ...gateway.warnings(),
+  ]);
   registerNodeMetrics(context.registry, { core, l1: follower, health, clock, storeBytes: sizeOfStores(context) });
   // A gateway that never starts must not hold up a restart.
   const api = await Promise.race([gateway.start(), aborted(context.restarting)]);

@@ -252,6 +252,13 @@ describe("a node is ready only while it is healthy", () => {
     expect(said).toEqual(["the node is unhealthy: fork", "the node is healthy: "]);
   });
 
+  it("does not call a node unhealthy while it starts", () => {
+    const { now, pass, said } = situation();
+    now.stage = "starting";
+    pass(1_000);
+    expect(said).toEqual(["the node is not ready: starting"]);
+  });
+
   it("explains what is wrong, for how long, and what to do", () => {
     const { now, pass } = situation();
     Object.assign(now, { stage: "catching-up", blockAgeMs: 2_000_000, growth: 10n, gainMs: 10_000, votes: false });
