@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 
 import { ZERO_HASH } from "../../../src/base/crypto/hash.ts";
-import { CommitteePeers, peersOf } from "../../../src/node/mesh/committeePeers.ts";
+import { CommitteePeers, peersOf, validatorsByPeer } from "../../../src/node/mesh/committeePeers.ts";
 import { createTlsTransport } from "../../../src/node/network/tlsTransport.ts";
 import { peerIdFromKey, type PeerId } from "../../../src/node/network/transport.ts";
 import type { Committee, Member } from "../../../src/protocol/Committee.ts";
@@ -61,5 +61,16 @@ describe("peersOf", () => {
     }).not.toThrow();
     expect(transport.peers().map((peer) => peer.id)).toEqual([id(1), id(2), id(3)]);
     await transport.close();
+  });
+});
+
+describe("validatorsByPeer", () => {
+  it("finds the members of the newest committee and of those before it", () => {
+    const numbers = validatorsByPeer({
+      finalized: () => ({ number: 10n, hash: ZERO_HASH }),
+      newestCommitteeAt: () => CommitteeId(2n),
+      committee: (which) => committee([[Number(which) + 4, ""]]),
+    });
+    expect([numbers.get(id(5)), numbers.get(id(6)), numbers.get(id(7))]).toEqual([5, 6, undefined]);
   });
 });
