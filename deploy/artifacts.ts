@@ -11,14 +11,14 @@ import { hexData, places } from "../src/l1/deployment/contractCode.ts";
 
 const ARTIFACTS = new URL("../artifacts/", import.meta.url);
 
-const artifactSchema = z.object({
+/** The package's artifacts have no code, only this and the ABI. */
+const originSchema = z.object({ inputSourceName: z.string(), buildInfoId: z.string() });
+const artifactSchema = originSchema.extend({
   abi: z.custom<InterfaceAbi>((value) => Array.isArray(value)),
   bytecode: hexData,
   deployedBytecode: hexData,
   /** The offsets of each immutable variable in the code, keyed by its AST id. */
   immutableReferences: z.record(z.string(), places),
-  inputSourceName: z.string(),
-  buildInfoId: z.string(),
 });
 export type Artifact = Readonly<z.output<typeof artifactSchema>>;
 
@@ -26,14 +26,19 @@ const inputSchema = z.object({ solcLongVersion: z.string(), input: z.record(z.st
 const outputSchema = z.object({ output: z.object({ sources: z.record(z.string(), z.unknown()) }) });
 
 export function readArtifact(name: ContractName): Artifact {
-  const [file] = globSync(`contracts/{,examples/}${name}.sol/${name}.json`, { cwd: fileURLToPath(ARTIFACTS) });
-  if (file === undefined) throw new Error(`Hardhat has not compiled ${name}: run \`npm run build\``);
-  return artifactSchema.parse(readJson(file));
+  return artifactSchema.parse(readArtifactJson(name));
 }
 
-/** Returns the compiler version and input that block explorers need. */
-export function readCompilerInput({ buildInfoId }: Artifact): z.output<typeof inputSchema> {
-  return inputSchema.parse(readJson(`build-info/${buildInfoId}.json`));
+function readArtifactJson(name: ContractName): unknown {
+  const [file] = globSync(`contracts/{,examples/}${name}.sol/${name}.json`, { cwd: fileURLToPath(ARTIFACTS) });
+  if (file === undefined) throw new Error(`Hardhat has not compiled ${name}: run \`npm run build\``);
+  return readJson(file);
+}
+
+/** Returns the compiler version and input that block explorers need, and the name of the contract's source in it. */
+export function readCompilerInput(name: ContractName): z.output<typeof inputSchema> & { inputSourceName: string } {
+  const { inputSourceName, buildInfoId } = originSchema.parse(readArtifactJson(name));
+  return { ...inputSchema.parse(readJson(`build-info/${buildInfoId}.json`)), inputSourceName };
 }
 
 /** Maps the AST ids in `immutableReferences` to variable names. */

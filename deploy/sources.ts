@@ -2,7 +2,8 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 import type { ContractName } from "../src/l1/contracts.ts";
-import { readArtifact, readCompilerInput } from "./artifacts.ts";
+import { readCompiled } from "../src/l1/deployment/contractCode.ts";
+import { readCompilerInput } from "./artifacts.ts";
 import { creationCode } from "./compiled.ts";
 import type { Construction } from "./constructions.ts";
 
@@ -28,15 +29,15 @@ export function writeSources(
   mkdirSync(directory, { recursive: true });
   for (const contract of contracts) {
     const { name } = contract;
-    const artifact = readArtifact(name);
-    const { solcLongVersion, input } = readCompilerInput(artifact);
+    const compiled = readCompiled(name);
+    const { solcLongVersion, input, inputSourceName } = readCompilerInput(name);
     const metadata: Metadata = {
       name,
-      qualifiedName: `${artifact.inputSourceName}:${name}`,
+      qualifiedName: `${inputSourceName}:${name}`,
       compiler: `v${solcLongVersion}`,
       ...("address" in contract && {
         address: contract.address,
-        constructorArguments: creationCode(artifact, contract.args).slice(artifact.bytecode.length),
+        constructorArguments: creationCode(compiled, contract.args).slice(compiled.bytecode.length),
       }),
     };
     writeFileSync(join(directory, `${name}.standard.json`), JSON.stringify(input));

@@ -5,11 +5,17 @@ import { fileURLToPath } from "node:url";
 import { rolldown, type Plugin } from "rolldown";
 import ts from "typescript";
 
+import { isCurrent } from "../deploy/compiled.ts";
+import { PROGRAMS } from "../src/base/program/installation.ts";
+import { describeContracts, generateTypes } from "./packageContracts.ts";
+
 /**
- * The `prepack` and `postpack` steps of `npm pack`. The package contains the SDK, the contracts with their ABIs, and the `crema` command.
+ * Builds the package, which contains the SDK, the contracts with their ABIs, and the `crema` command.
  *
  * npm always packs the `package.json` in the root, so `prepack` swaps in the package's manifest and `postpack` swaps it out. If npm is
  * killed in between, run `git restore package.json`.
+ *
+ * For a git dependency, npm runs neither of them. `scripts/postinstall.mjs` runs the step `git` instead, in npm's temporary clone.
  */
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
@@ -20,31 +26,49 @@ const SAVED_MANIFEST = join(FOLDER, "repository.json");
 
 /** Every program that uses the SDK needs these. */
 const DEPENDENCIES = ["@noble/curves", "@noble/hashes", "ethers", "hash-wasm", "zod"];
-/** Native code and WebAssembly cannot be bundled. The command needs these, and `crema/node` uses blst to verify signatures faster. */
-const OPTIONAL = ["@chainsafe/blst", "@subspace/reed-solomon-erasure.wasm", "classic-level"];
+/** The dashboard's files. The repository's optional dependencies, which cannot be bundled either, are added to this. */
+const OPTIONAL = ["@bull-board/ui"];
+/** BullMQ loads these only for backends that the relayer does not use. */
+const UNUSED = ["pg", "@valkey/valkey-glide"];
 /** Some contracts import OpenZeppelin. It is a peer dependency because contract developers choose their own version. */
 const PEERS = { "@openzeppelin/contracts": "^5.7.0" };
 
 /** Files that gateways and commands read at run time. */
-const COPIED = ["page/dist/index.html", "page/dist/wallet.html", "docs/runbook", "contracts/compiled"];
+const COPIED = [
+  "page/dist/index.html",
+  "page/dist/wallet.html",
+  "docs/runbook",
+  "contracts/compiled",
+  "deploy/cluster.yaml",
+  "deploy/parameters",
+];
+/** The package has one set of compiler input for all contracts. */
+const BUILD_INFO_ID = "contracts";
 
 interface Repository {
   readonly exports: Readonly<Record<string, string>>;
   readonly bin: Readonly<Record<string, string>>;
   readonly dependencies: Readonly<Record<string, string>>;
+  readonly optionalDependencies: Readonly<Record<string, string>>;
+  readonly scripts: { readonly postinstall: string };
   readonly [field: string]: unknown;
 }
 
 /** `dist` mirrors the repository's layout, so relative paths between files stay valid. */
-async function prepack(): Promise<void> {
+async function prepack({ isFromGit }: { readonly isFromGit: boolean }): Promise<void> {
+  if (!isCurrent()) throw new Error("contracts/compiled is out of date: run `npm run build`, and commit the result");
   const repository = JSON.parse(readFileSync(MANIFEST, "utf8")) as Repository;
   rmSync(FOLDER, { recursive: true, force: true });
-  compileSdk(Object.values(repository.exports).filter(isProgram));
-  writeAbis();
+  const artifacts = writeAbis();
+  if (isFromGit) await generateTypes(artifacts);
+  compileSdk(Object.values(repository.exports).filter(isProgram), { noCheck: isFromGit });
   for (const path of COPIED) cpSync(join(ROOT, path), join(FOLDER, path), { recursive: true });
-  await bundleCommand(Object.values(repository.bin));
+  await bundlePrograms([...DEPENDENCIES, ...OPTIONAL, ...Object.keys(repository.optionalDependencies)]);
   cpSync(MANIFEST, SAVED_MANIFEST);
-  writeFileSync(MANIFEST, `${JSON.stringify(manifestOf(repository), null, 2)}\n`);
+  // npm has already chosen a git dependency's own dependencies from the committed manifest, so the two must agree.
+  const { dependencies, optionalDependencies } = repository;
+  const manifest = { ...manifestOf(repository), ...(isFromGit && { dependencies, optionalDependencies }) };
+  writeFileSync(MANIFEST, `${JSON.stringify(manifest, null, 2)}\n`);
 }
 
 function postpack(): void {
@@ -55,7 +79,7 @@ function postpack(): void {
 const isProgram = (path: string): boolean => path.endsWith(".ts");
 
 function manifestOf(repository: Repository): object {
-  const { name, version, description, license, type, engines, files } = repository;
+  const { name, version, description, license, type, engines, files, bin } = repository;
   const built = (path: string, extension: string): string => `./${join("dist", path.replace(/\.ts$/, extension))}`;
   const versions = (names: readonly string[]): object =>
     Object.fromEntries(names.map((each) => [each, `^${repository.dependencies[each]!}`]));
@@ -75,20 +99,26 @@ function manifestOf(repository: Repository): object {
       "./abi": programs("./abi.ts"),
       "./artifacts/*": "./dist/artifacts/contracts/*",
     },
-    bin: Object.fromEntries(Object.entries(repository.bin).map(([command, path]) => [command, built(path, ".js")])),
+    bin,
+    scripts: { postinstall: repository.scripts.postinstall },
     dependencies: versions(DEPENDENCIES),
-    optionalDependencies: versions(OPTIONAL),
+    optionalDependencies: {
+      ...repository.optionalDependencies,
+      // These must match the code that is bundled.
+      ...Object.fromEntries(OPTIONAL.map((each) => [each, repository.dependencies[each]])),
+    },
     peerDependencies: PEERS,
   };
 }
 
 /** Compiles each file of the SDK to JavaScript, types and a source map, for the oldest supported version of Node. */
-function compileSdk(entries: readonly string[]): void {
+function compileSdk(entries: readonly string[], { noCheck }: { readonly noCheck: boolean }): void {
   const { config } = ts.readConfigFile(join(ROOT, "tsconfig.json"), (path) => readFileSync(path, "utf8")) as {
     config: { compilerOptions: object };
   };
   const changes = {
     noEmit: false,
+    noCheck,
     rootDir: ROOT,
     outDir: FOLDER,
     rewriteRelativeImportExtensions: true,
@@ -115,25 +145,24 @@ function compileSdk(entries: readonly string[]): void {
   throw new Error(ts.formatDiagnostics(problems, host));
 }
 
-/** Writes the ABI of each deployable contract, both as JSON and as a typed constant for viem. */
-function writeAbis(): void {
+/** Writes the ABI of each deployable contract, both as JSON and as a typed constant for viem. Returns the JSON files. */
+function writeAbis(): readonly string[] {
+  const { contracts, buildInfo } = describeContracts();
   const constants: string[] = [];
   const types: string[] = [];
-  for (const parent of ["", "examples"]) {
-    for (const source of readdirSync(join(ROOT, "artifacts/contracts", parent)).sort()) {
-      if (!source.endsWith(".sol")) continue;
-      const name = source.replace(".sol", "");
-      const path = join("artifacts/contracts", parent, source, `${name}.json`);
-      const artifact = JSON.parse(readFileSync(join(ROOT, path), "utf8")) as { abi: unknown; sourceName: string };
-      const { abi, sourceName } = artifact;
-      write(path, JSON.stringify({ contractName: name, sourceName, abi }));
-      const constant = `${name.replace(/^[A-Z][0-9]?/, (first) => first.toLowerCase())}Abi`;
-      constants.push(`export const ${constant} = ${JSON.stringify(abi)};\n`);
-      types.push(`export declare const ${constant}: ${typeOf(abi)};\n`);
-    }
-  }
+  const files = contracts.map((contract) => {
+    const { contractName, sourceName, abi } = contract;
+    const path = join("artifacts", sourceName, `${contractName}.json`);
+    write(path, JSON.stringify({ ...contract, buildInfoId: BUILD_INFO_ID }));
+    const constant = `${contractName.replace(/^[A-Z][0-9]?/, (first) => first.toLowerCase())}Abi`;
+    constants.push(`export const ${constant} = ${JSON.stringify(abi)};\n`);
+    types.push(`export declare const ${constant}: ${typeOf(abi)};\n`);
+    return join(FOLDER, path);
+  });
   write("abi.js", constants.join(""));
   write("abi.d.ts", types.join(""));
+  write(`artifacts/build-info/${BUILD_INFO_ID}.json`, JSON.stringify(buildInfo));
+  return files;
 }
 
 /** Returns the literal type of a JSON value. */
@@ -145,13 +174,14 @@ function typeOf(value: unknown): string {
     .join("; ")} }`;
 }
 
-/** Bundles the command with its dependencies, so that users of the SDK do not have to install them. */
-async function bundleCommand(entries: readonly string[]): Promise<void> {
-  const external = [...DEPENDENCIES, ...OPTIONAL];
+/** Bundles the programs with their dependencies, so that users of the SDK do not have to install them. */
+async function bundlePrograms(external: readonly string[]): Promise<void> {
   const bundle = await rolldown({
-    input: Object.fromEntries(entries.map((path) => [path.replace(/^\.\/|\.ts$/g, ""), join(ROOT, path)])),
+    input: Object.fromEntries(PROGRAMS.map((name) => [name, join(ROOT, `${name}.ts`)])),
     platform: "node",
-    external: (id) => external.some((name) => id === name || id.startsWith(`${name}/`)),
+    external: (id) => [...external, ...UNUSED].some((name) => id === name || id.startsWith(`${name}/`)),
+    // The dashboard calls `eval` only if it is not told where its files are.
+    checks: { eval: false },
     plugins: [withFiles],
   });
   const { output } = await bundle.write({
@@ -176,7 +206,7 @@ const withFiles: Plugin = {
     if (!id.startsWith(ROOT) || id.includes("node_modules", ROOT.length)) return null;
     return code.replace(RELATIVE_URL, (_, quote: string, path: string) => {
       const source = join(dirname(id), path);
-      const fileName = relative(ROOT, source).replace(/\.ts$/, ".js");
+      const fileName = relative(ROOT, source).replace(/\.ts$/, ".js") + (path.endsWith("/") ? "/" : "");
       if (isProgram(source)) this.emitFile({ type: "chunk", id: source, fileName });
       return `new URL(${quote}${fileName}${quote}, ${DIST_URL})`;
     });
@@ -206,5 +236,5 @@ function write(path: string, text: string): void {
   writeFileSync(file, text);
 }
 
-if (process.argv[2] === "prepack") await prepack();
-else postpack();
+if (process.argv[2] === "postpack") postpack();
+else await prepack({ isFromGit: process.argv[2] === "git" });

@@ -1,12 +1,17 @@
-// Runs after `npm ci` and `npm install`, under the system's Node.
+// Runs after `npm ci` and `npm install` in a checkout, under the system's Node.
 //
 // Hardhat needs Node >= 22.13. The project ships a current Node as an optional platform package, and this script
 //  1. links it into node_modules/.bin, so that every `npm run` and `npx` uses it;
 //  2. repeats the install once under that Node if npm left out Hardhat's native binding: npm skips optional packages
 //     whose `engines` field excludes the Node version that runs npm;
 //  3. loads the project's programs once.
+//
+// npm also runs it in the temporary clone of a git dependency. There, it builds the package, which needs no Hardhat.
+// In the installed package, it only keeps the bundled Node from replacing the user's own.
+//
+// If the bundled Node is on the PATH but cannot run, package.json falls back on the one that runs npm.
 import { spawnSync } from "node:child_process";
-import { existsSync, lstatSync, mkdirSync, rmSync, symlinkSync } from "node:fs";
+import { existsSync, lstatSync, mkdirSync, readFileSync, realpathSync, rmSync, symlinkSync } from "node:fs";
 import { join, relative } from "node:path";
 
 const root = process.cwd();
@@ -34,7 +39,7 @@ function exitUnlessRuns(node) {
   const reason = error?.message ?? stderr.trim();
   console.error(`crema: the bundled Node (${node}) does not run on this machine: ${reason}`);
   if (reason.includes("libatomic")) {
-    console.error("Install libatomic1 (Debian, Ubuntu) or libatomic (Fedora, RHEL), and run `npm ci` again.");
+    console.error("Install libatomic1 (Debian, Ubuntu) or libatomic (Fedora, RHEL), and try again.");
   }
   process.exit(1);
 }
@@ -43,7 +48,39 @@ function bindingLoads(node) {
   return spawnSync(node, ["-e", "require('@nomicfoundation/edr')"], { cwd: root, stdio: "ignore" }).status === 0;
 }
 
-if (process.env.CREMA_REINSTALL === undefined) {
+function buildPackage() {
+  const node = process.features.typescript ? process.execPath : (projectNode() ?? process.execPath);
+  exitUnlessRuns(node);
+  for (const args of [["page/build.ts"], ["scripts/package.ts", "git"]]) {
+    if (spawnSync(node, args, { cwd: root, stdio: "inherit" }).status !== 0) process.exit(1);
+  }
+}
+
+/** npm links the bundled Node into node_modules/.bin, where all of the user's own scripts would run on it. */
+function unlinkBundledNode() {
+  for (const project of [root, join(root, "..", "..")]) {
+    const link = join(project, "node_modules", ".bin", "node");
+    const name = NODE_PACKAGES.find(
+      (each) => existsSync(link) && realpathSync(link).endsWith(join(each, "bin", "node")),
+    );
+    if (name !== undefined && (project === root || !dependsOn(project, name))) rmSync(link);
+  }
+}
+
+function dependsOn(project, name) {
+  const file = join(project, "package.json");
+  if (!existsSync(file)) return false;
+  const { dependencies, devDependencies, optionalDependencies } = JSON.parse(readFileSync(file, "utf8").trim());
+  const all = { ...dependencies, ...devDependencies, ...optionalDependencies };
+  return name in all || "node" in all;
+}
+
+if (existsSync(join(root, "dist")) && !existsSync(join(root, "src"))) {
+  unlinkBundledNode();
+} else if (process.env._PACOTE_NO_PREPARE_ !== undefined) {
+  // npm sets this variable only while it prepares a git dependency.
+  buildPackage();
+} else if (process.env.CREMA_REINSTALL === undefined) {
   const node = linkProjectNode() ?? process.execPath;
   exitUnlessRuns(node);
   if (!bindingLoads(node)) {

@@ -13,11 +13,6 @@ import { compiledPath, CONTRACTS } from "../src/l1/contracts.ts";
 
 const ROOT = join(import.meta.dirname, "..");
 const RELEASE = join(ROOT, "release");
-/** The container's build context, plus the files that operators need. */
-const SERVER_FILES = [
-  ...["package.json", "package-lock.json", "tsconfig.json", "scripts/postinstall.mjs", "LICENSE"],
-  ...["src", "relayer", "page", "contracts/compiled", "docs/operating", "docs/runbook", "ops"],
-];
 
 function run(command: string, ...args: readonly string[]): string {
   return execFileSync(command, args, { cwd: ROOT, encoding: "utf8", stdio: ["ignore", "pipe", "inherit"] });
@@ -50,8 +45,9 @@ const { version } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8"))
 mkdirSync(join(RELEASE, "abi"), { recursive: true });
 run("npm", "pack", "--silent", "--pack-destination", RELEASE);
 copyFileSync(join(ROOT, "page/dist/index.html"), join(RELEASE, "crema.html"));
+// The container's build context. The image is made from the package, and packing needs the whole source.
 const name = `crema-${version}-server`;
-run("git", "archive", `--prefix=${name}/`, `--output=${join(RELEASE, `${name}.tar.gz`)}`, "HEAD", ...SERVER_FILES);
+run("git", "archive", `--prefix=${name}/`, `--output=${join(RELEASE, `${name}.tar.gz`)}`, "HEAD");
 writeSources(
   join(RELEASE, "contracts"),
   CONTRACTS.map((contract) => ({ name: contract })),

@@ -1,3 +1,4 @@
+import { cremaCommand } from "../../src/base/program/installation.ts";
 import { systemClock } from "../../src/base/runtime/clock.ts";
 import { NamespaceId } from "../../src/protocol/scalars.ts";
 import type { LocalNetwork } from "../network.ts";
@@ -55,7 +56,7 @@ export async function runDemoChain(ports: DemoPorts, binaries: Binaries): Promis
     `  follower RPC         ${follower.rpcUrl}`,
     `  sequencer RPCs       ${sequencers.map(({ rpcUrl }) => rpcUrl).join(" ")}`,
     `  account with ether   ${visitor?.address ?? ""}, private key ${visitor?.privateKey ?? ""}`,
-    `  sidecar status       npm run crema -- op-sidecar status --url ${sequencers[0]?.sidecarUrl ?? ""}`,
+    `  sidecar status       ${cremaCommand()} op-sidecar status --url ${sequencers[0]?.sidecarUrl ?? ""}`,
     "Kill any of its processes with kill -9: the chain keeps running.",
   ];
   if (chain.batcher === undefined) note.push("Without OP_BATCHER, its blocks do not reach L1.");

@@ -4,7 +4,7 @@ import { text } from "node:stream/consumers";
 
 import type { Wallet } from "ethers";
 
-import { programFile } from "../../src/base/program/installation.ts";
+import { cremaCommand, IS_PACKAGE, programFile } from "../../src/base/program/installation.ts";
 import { sleep, systemClock } from "../../src/base/runtime/clock.ts";
 import { writeSecret } from "../layout.ts";
 import type { Processes } from "../processes.ts";
@@ -112,12 +112,15 @@ function prepareCommands({ network, chains, marketMaker, takers: [, taker, maker
   };
   writeSecret(takerFile, JSON.stringify(settings, null, 2));
   writeSecret(`${makerDir}.key`, maker.privateKey);
+  const swap = IS_PACKAGE
+    ? `${process.execPath} ${programFile("scripts/swap")}`
+    : "node_modules/.bin/node scripts/swap.ts";
   return [
     "To make a swap yourself:",
-    `  node_modules/.bin/node scripts/swap.ts ${takerFile}`,
+    `  ${swap} ${takerFile}`,
     "To run your own market maker, and swap with it:",
-    `  npm run crema -- market-maker run --config ${marketMaker.configFile} --key-file ${makerDir}.key --data-dir ${makerDir} --http-port 7340 --status-port 7341`,
-    `  node_modules/.bin/node scripts/swap.ts ${takerFile} http://127.0.0.1:7340`,
+    `  ${cremaCommand()} market-maker run --config ${marketMaker.configFile} --key-file ${makerDir}.key --data-dir ${makerDir} --http-port 7340 --status-port 7341`,
+    `  ${swap} ${takerFile} http://127.0.0.1:7340`,
   ];
 }
 

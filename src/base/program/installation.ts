@@ -9,8 +9,14 @@ export const IS_PACKAGE = import.meta.url.endsWith(".js");
 /** The root of a checkout, or the package's `dist`, which has the same layout. */
 export const ROOT = dirname(fileURLToPath(new URL("../../../package.json", import.meta.url)));
 
-/** The programs that others start by their path. The package has a file for each. */
-export const PROGRAMS = ["src/cli/main", "relayer/main", "localnet/swaps/sequencer", "localnet/swaps/taker"] as const;
+/** The programs that are started by their path. The package has a file for each. */
+export const PROGRAMS = [
+  "src/cli/main",
+  "relayer/main",
+  "localnet/swaps/sequencer",
+  "localnet/swaps/taker",
+  "scripts/swap",
+] as const;
 
 /** Returns the file to pass to Node. `src/cli/main` switches to a newer Node if it needs one. */
 export function programFile(name: (typeof PROGRAMS)[number]): string {
