@@ -10,7 +10,7 @@ services:
       [
         "--initial-old-space-size=256",
         "--max-semi-space-size=8",
-        "src/cli/main.ts",
+        "scripts/crema.mjs",
         "run",
         "--config",
         "/etc/crema/node.yaml",
@@ -32,14 +32,14 @@ services:
       # Must be writable, because the signing record is stored next to the keys.
       - ./etc/validator:/etc/crema
     healthcheck: &health
-      test: ["CMD", "node", "src/cli/main.ts", "health", "--live", "--data-dir", "/var/lib/crema"]
+      test: ["CMD", "crema", "health", "--live", "--data-dir", "/var/lib/crema"]
       interval: 30s
       timeout: 30s
       retries: 3
       start_period: 30s
   relayer:
     image: crema
-    command: ["relayer/main.ts", "run", "--config", "/etc/crema/relayer.yaml"]
+    command: ["scripts/crema.mjs", "relayer", "run", "--config", "/etc/crema/relayer.yaml"]
     restart: always
     stop_grace_period: 30s
     read_only: true

@@ -36,9 +36,9 @@ const DOCUMENTS = [
 const texts = DOCUMENTS.map((path) => ({ path, text: read(path).replace(/ \\\n\s*/g, " ") }));
 
 /** Finds a program's command lines in the documents, up to the end of the line or code span. */
-function written(program: string): { readonly path: string; readonly words: readonly string[] }[] {
+function written(program: string, start: string): { readonly path: string; readonly words: readonly string[] }[] {
   const found = texts.flatMap(({ path, text }) =>
-    [...text.matchAll(new RegExp(`npm run ${program} -- ([^\\n\`#|]+)`, "g"))].map(([, line = ""]) => ({
+    [...text.matchAll(new RegExp(`(?:${start}) ([^\\n\`#|]+)`, "gm"))].map(([, line = ""]) => ({
       path,
       words: line.trim().split(/\s+/),
     })),
@@ -61,7 +61,7 @@ function commandOf(words: readonly string[]): { readonly command: Command; reado
 }
 
 describe("the documents match the code", () => {
-  const commands = written("crema");
+  const commands = written("crema", "npm run crema --|^ *(?:npx )?crema");
 
   it.each(commands)("$path: crema $words", ({ words }) => {
     const { command, left } = commandOf(words);
@@ -69,7 +69,7 @@ describe("the documents match the code", () => {
     const flags = left.filter((word) => word.startsWith("--")).map((word) => word.replace(/=.*/, ""));
     const known = command.options.map((option) => option.long);
     expect(flags.filter((flag) => !known.includes(flag))).toEqual([]);
-    const isShort = words.includes("…") || words.includes("$ON") || flags.length === 0;
+    const isShort = words.includes("…") || words.some((word) => /^\$(ON|NETWORK)$/.test(word)) || flags.length === 0;
     // The documents set some options for all commands through environment variables.
     const missing = command.options.filter(
       ({ mandatory, envVar, long }) => mandatory && envVar === undefined && !flags.includes(long ?? ""),
@@ -77,7 +77,7 @@ describe("the documents match the code", () => {
     if (!isShort) expect(missing.map((option) => option.long)).toEqual([]);
   });
 
-  it.each(written("relayer"))("$path: relayer $words", ({ words }) => {
+  it.each(written("relayer", "npm run relayer --|^ *(?:npx )?crema relayer"))("$path: relayer $words", ({ words }) => {
     expect(words.join(" ")).toMatch(/^(run|config check|config print|status|retry|drain|advance)\b/);
   });
 

@@ -14,7 +14,6 @@ const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const SYSTEMD = join(ROOT, "ops/systemd");
 const units = readdirSync(SYSTEMD);
 const INSTALLED = "/opt/crema/";
-const NODE = `${INSTALLED}node_modules/.bin/node`;
 const hasSystemd = spawnSync("systemd-analyze", ["--version"]).error === undefined;
 
 /** A unit's settings by section. A key can appear more than once. */
@@ -48,9 +47,9 @@ describe.each(units)("%s", (name) => {
 
   it("runs a file from this repository as a dedicated user", () => {
     const service = sections(text).get("Service");
-    const [node, ...words] = service?.get("ExecStart")?.[0]?.split(" ") ?? [];
+    const [env, node, ...words] = service?.get("ExecStart")?.[0]?.split(" ") ?? [];
     const [file = "", ...rest] = words.filter((word) => !word.startsWith("--") || word === "--config");
-    expect(node).toBe(NODE);
+    expect([env, node]).toEqual(["/usr/bin/env", "node"]);
     expect(file.startsWith(INSTALLED) && existsSync(join(ROOT, file.slice(INSTALLED.length)))).toBe(true);
     expect(rest.slice(-3, -1)).toEqual(["run", "--config"]);
     expect([service?.get("User"), service?.get("StateDirectory")]).toEqual([
@@ -80,8 +79,7 @@ describe.each(units)("%s", (name) => {
   it.runIf(hasSystemd)("passes systemd's verification, if systemd is installed", () => {
     const folder = mkdtempSync(join(tmpdir(), "crema-units-"));
     try {
-      // Crema is not installed here, so substitute a program that exists.
-      writeFileSync(join(folder, name), text.replace(NODE, "/bin/sh"));
+      writeFileSync(join(folder, name), text);
       const verified = spawnSync("systemd-analyze", ["verify", "--man=no", join(folder, name)], { encoding: "utf8" });
       expect(verified.stderr.split("\n").filter((line) => line.includes(name))).toEqual([]);
     } finally {
@@ -106,11 +104,11 @@ describe("containers", () => {
   it("copy and run only existing files, and do not run as root", () => {
     const text = readFileSync(join(ROOT, "ops/container/Containerfile"), "utf8");
     expect(text).toMatch(/^USER node$/m);
-    const built = new Set(["node_modules", "page/dist"]);
+    const built = new Set(["/opt/crema"]);
     const copied = [...text.matchAll(/^COPY (.+) \S+$/gm)].flatMap(([, from = ""]) =>
-      from.split(" ").flatMap((part) => (part.startsWith("--") ? [] : [part.replace(INSTALLED, "")])),
+      from.split(" ").flatMap((part) => (part.startsWith("--") ? [] : [part])),
     );
-    expect(copied.length).toBeGreaterThan(5);
+    expect(copied.length).toBeGreaterThan(3);
     const tracked = execFileSync("git", ["ls-files"], { cwd: ROOT, encoding: "utf8" });
     const isThere = (path: string): boolean => path === "." || built.has(path) || tracked.includes(path);
     expect(copied.filter((path) => !isThere(path))).toEqual([]);

@@ -93,7 +93,12 @@ async function confirmOnL1(project: Project): Promise<void> {
 
 async function checkSdkAlone(project: Project): Promise<void> {
   await project.install("--omit=optional", tarball);
-  await project.run("node", QUIET, "-e", 'require("crema").createClient.call; require("crema/node"); require("crema/dev")');
+  await project.run(
+    "node",
+    QUIET,
+    "-e",
+    'require("crema").createClient.call; require("crema/node"); require("crema/dev")',
+  );
   assert.match(await project.crema("stake", "--help"), /delegate/);
   const hint = /not installed.*npm install --include=optional/;
   await assert.rejects(project.crema("run"), { code: 2, stderr: hint });
@@ -180,7 +185,15 @@ try {
   await step("git: a test starts a network with crema/dev", () => fromGit.run("node", "out/test.js"));
 
   // This network runs on a Node that is new enough, so the process that was started is the supervisor itself.
-  network = fromTarball.start(process.execPath, fromTarball.command, "dev", "--data", data, "--no-rollups", "--no-join");
+  network = fromTarball.start(
+    process.execPath,
+    fromTarball.command,
+    "dev",
+    "--data",
+    data,
+    "--no-rollups",
+    "--no-join",
+  );
   await useNetwork(fromTarball, network);
 } finally {
   if (network !== undefined) await end(network);

@@ -95,7 +95,12 @@ export async function runRelayers(project: Project, data: string): Promise<void>
       if (queue === "pglite") continue;
       // Only the launcher gets this signal, but the relayer must not outlive it.
       relayer.kill("SIGKILL");
-      await until(() => get("/healthz").then(() => false, () => true));
+      await until(() =>
+        get("/healthz").then(
+          () => false,
+          () => true,
+        ),
+      );
     } finally {
       if (!relayer.killed) assert.equal(await end(relayer), 0);
     }

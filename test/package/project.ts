@@ -48,7 +48,12 @@ export class Project {
 
   /** Starts a program in a process group of its own, as a shell does. */
   start(program: string, ...args: readonly string[]): ChildProcess {
-    return spawn(program, args, { cwd: this.path, env: this.#env, detached: true, stdio: ["ignore", "ignore", "inherit"] });
+    return spawn(program, args, {
+      cwd: this.path,
+      env: this.#env,
+      detached: true,
+      stdio: ["ignore", "ignore", "inherit"],
+    });
   }
 }
 
