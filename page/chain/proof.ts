@@ -9,7 +9,7 @@ import * as Confirmation from "../../src/protocol/lightclient/confirmation.ts";
 import * as Proofs from "../../src/protocol/lightclient/proofs.ts";
 import type { Height, NamespaceId } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
-import { VerificationError } from "../../src/sdk/errors.ts";
+import { isUnverified } from "../../src/sdk/errors.ts";
 import * as Endpoints from "../../src/sdk/transport/endpoints.ts";
 import { TOO_OLD } from "../../src/sdk/trust/finality.ts";
 import type { Source } from "./ethereum.ts";
@@ -164,7 +164,7 @@ async function faultOf({ trust, node }: Verifier, confirmed: Confirmation.Confir
     await trust.block(confirmed, node);
     return "none";
   } catch (error) {
-    return error instanceof VerificationError ? error.fault.code : "unreachable";
+    return isUnverified(error) ? error.fault.code : "unreachable";
   }
 }
 

@@ -1,3 +1,4 @@
+import type { BytesLike, IntegerLike, Like } from "../base/codec/arguments.ts";
 import type { Hex } from "../base/codec/hex.ts";
 import type { Bls } from "../base/crypto/bls.ts";
 import type { Hash } from "../base/crypto/hash.ts";
@@ -35,9 +36,13 @@ export interface Network {
  * `confirmation`, `waitForFinality`, `follow` and `watch` are verified with a committee from `CommitteeSource`. Methods that are
  * marked as unverified return an endpoint's response as it is, for example to pass it on to a contract that verifies it.
  *
- * If an endpoint fails or is slow, the next one is tried. All errors are `SdkError`s: `EndpointsError` if no endpoint responded,
- * `ProblemError` if one rejected the request itself, `VerificationError` if no response could be verified, and `TimeoutError` at
- * the deadline. If the caller's signal aborts a call, it rejects with the signal's reason.
+ * Bytes may be 0x strings, and integers may be numbers. Data is copied, so you can reuse a buffer as soon as a call returns. A call
+ * with any other argument rejects with a `TypeError` before it sends anything.
+ *
+ * If an endpoint fails or is slow, the next one is tried. All other errors are `SdkError`s: `EndpointsError` if no endpoint
+ * responded, `ProblemError` if one rejected the request itself, `VerificationError` if one lied, `TrustError` if the client's
+ * settings, clock or committees do not fit the response, and `TimeoutError` at the deadline. If the caller's signal aborts a call,
+ * it rejects with the signal's reason.
  */
 export interface Client {
   /**
@@ -126,14 +131,60 @@ export interface Client {
   evidence(from: number, options?: CallOptions): Promise<EvidencePage>;
 }
 
+/** What `createClient` returns: a `Client` whose types also allow 0x strings and numbers. `Client` stays narrow, because programs implement it. */
+export interface LenientClient extends Client {
+  submit(namespace: IntegerLike, data: BytesLike, options?: CallOptions): Promise<Submission>;
+  submitSigned(transaction: BytesLike, options?: CallOptions): Promise<Submission>;
+  enqueue(namespace: IntegerLike, data: BytesLike, options?: CallOptions): Promise<Queued>;
+  waitForFinality(namespace: IntegerLike, transaction: BytesLike, options?: CallOptions): Promise<Confirmation>;
+  confirmation(
+    namespace: IntegerLike,
+    transaction: BytesLike,
+    options?: CallOptions,
+  ): Promise<Confirmation | undefined>;
+  follow(
+    namespace: IntegerLike,
+    options?: Like<FollowNamespaceOptions>,
+  ): AsyncGenerator<NamespaceContent, void, undefined>;
+  watch(options?: Like<FollowOptions>): AsyncGenerator<VerifiedBlock, void, undefined>;
+  heightAt(timestampMs: IntegerLike | Date, options?: CallOptions): Promise<Height>;
+  waitForProof(
+    confirmation: Like<Confirmation>,
+    checkpoints: CheckpointSource,
+    options?: WaitForProofOptions,
+  ): Promise<LastingProof>;
+  waitForNamespaceProof(
+    content: Like<NamespaceContent>,
+    checkpoints: CheckpointSource,
+    options?: WaitForProofOptions,
+  ): Promise<LastingNamespaceProof>;
+  proveTransaction(
+    confirmation: Like<Confirmation>,
+    checkpoints: CheckpointSource,
+    options?: CallOptions,
+  ): Promise<TransactionProofOnL1>;
+  proveNamespace(
+    content: Like<NamespaceContent>,
+    checkpoints: CheckpointSource,
+    options?: CallOptions,
+  ): Promise<NamespaceProofOnL1>;
+  namespace(namespace: IntegerLike, options?: CallOptions): Promise<Extent | undefined>;
+  transaction(namespace: IntegerLike, transaction: BytesLike, options?: CallOptions): Promise<TransactionPlace>;
+  finalization(query: Like<FinalizationQuery>, options?: CallOptions): Promise<FinalizedHeader | undefined>;
+  handover(epoch: IntegerLike, options?: CallOptions): Promise<FinalizedHeader | undefined>;
+  handovers(query: Like<HandoverQuery>, options?: CallOptions): Promise<HandoverPage>;
+  committee(id: IntegerLike, options?: CallOptions): Promise<Committee.Committee | undefined>;
+  evidence(from: IntegerLike, options?: CallOptions): Promise<EvidencePage>;
+}
+
 export interface ClientOptions {
   /** Base URLs of nodes, such as `http://127.0.0.1:8080`. The first one is preferred until another one proves faster. */
   readonly endpoints: readonly string[];
-  readonly network: Network;
+  readonly network: Like<Network>;
   /** The committees that the client trusts. `l1Committees` reads them from L1. */
   readonly committees: CommitteeSource;
   /** Leases for guaranteed bandwidth. Submissions to their namespaces use them. */
-  readonly leases?: readonly ClientLease[];
+  readonly leases?: readonly Like<ClientLease>[];
   /**
    * How many endpoints `submit` sends a transaction to at once. The default is 1. With 2, no time is lost if a node fails after
    * it has accepted the transaction.

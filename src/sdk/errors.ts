@@ -94,7 +94,7 @@ export function isTransient(error: unknown): error is EndpointsError | ProblemEr
   return error instanceof EndpointsError || isBusy(error) || hasCode(error, TRANSIENT);
 }
 
-/** Why an endpoint's response could not be verified. */
+/** Why an endpoint's response could not be verified. The faults that prove no lie are thrown as a `TrustError`. */
 export type VerificationFault =
   | ConfirmationFault
   | { readonly code: "wrong-transaction"; readonly given: Hash; readonly expected: Hash }
@@ -108,7 +108,7 @@ export type VerificationFault =
   | { readonly code: "gap"; readonly expected: Height; readonly given: Height }
   | { readonly code: "unproven"; readonly height: Height; readonly blocks: number };
 
-/** An endpoint's response could not be verified. The endpoint is faulty or malicious. */
+/** An endpoint lied: its response contradicts itself, or what the client knows to be true. */
 export class VerificationError extends SdkError {
   override readonly name = "VerificationError";
   readonly endpoint: string;
@@ -119,6 +119,69 @@ export class VerificationError extends SdkError {
     this.endpoint = endpoint;
     this.fault = fault;
   }
+}
+
+/** Why the client cannot trust a response that may well be true. */
+export type TrustFault =
+  | Extract<
+      VerificationFault,
+      { code: "committee-not-trusted" | "epoch-too-old" | "no-handover" | "header-from-future" }
+    >
+  | { readonly code: "unknown-committee"; readonly committee: CommitteeId }
+  /** `field` is a key of `Network`. The client has `expected`, and the node has `given`. */
+  | { readonly code: "wrong-network"; readonly field: string; readonly given: string; readonly expected: string }
+  | { readonly code: "wrong-l1" }
+  | { readonly code: "foreign-block" | "foreign-checkpoint" | "chain-resumed"; readonly height: Height };
+
+function dateOf(seconds: bigint): string {
+  const date = new Date(Number(seconds) * 1_000);
+  return Number.isNaN(date.getTime()) ? `second ${String(seconds)}` : date.toISOString();
+}
+
+function explain(fault: TrustFault): string {
+  switch (fault.code) {
+    case "wrong-network":
+      return `it says that its ${fault.field} is ${fault.given}, but the client's is ${fault.expected}. Check that network.json and the node's URL belong to the same network`;
+    case "wrong-l1":
+      return "the light client on L1 belongs to another network. Check l1Url and lightClient in network.json";
+    case "header-from-future":
+      return `block ${String(fault.height)} was signed at ${dateOf(fault.timestamp / 1_000n)}, but this machine's clock says ${dateOf(fault.now)}. Correct the clock`;
+    case "committee-not-trusted":
+      return `trust in committee ${String(fault.committee)} ${fault.trustedUntil === 0n ? "was revoked" : `ended at ${dateOf(fault.trustedUntil)}`}. Check this machine's clock, that the node is in sync, and that any pinned committees are current`;
+    case "unknown-committee":
+      return `the client's source does not have committee ${String(fault.committee)}. Check that the L1 node is in sync, or that any pinned committees are current`;
+    case "epoch-too-old":
+      return `its newest proof is from epoch ${String(fault.epoch)}, which is before the one that the client starts from. The node is probably behind`;
+    case "no-handover":
+      return `it did not supply the handover of epoch ${String(fault.epoch)}, where the client's trust ends. Check that the node and the L1 node are in sync, and that a relayer is running`;
+    case "foreign-block":
+      return `the block that you passed is not the chain's block ${String(fault.height)}. It was changed, or it is from another network`;
+    case "foreign-checkpoint":
+      return `the checkpoint at height ${String(fault.height)} is not a block of this chain. Check the light client's address and the L1 provider`;
+    case "chain-resumed":
+      return `final block ${String(fault.height)} does not follow the block before it, because the chain was resumed from an earlier one. Follow again from that block`;
+  }
+}
+
+/**
+ * A response cannot be trusted, but nothing shows that the endpoint lied. The usual causes are the client's own settings or clock,
+ * or a node that is behind. A transaction that was submitted may be final.
+ */
+export class TrustError extends SdkError {
+  override readonly name = "TrustError";
+  readonly endpoint: string;
+  readonly fault: TrustFault;
+
+  constructor(endpoint: string, fault: TrustFault, options?: ErrorOptions) {
+    super(`cannot trust the response of ${displayUrl(endpoint)}: ${explain(fault)}`, options);
+    this.endpoint = endpoint;
+    this.fault = fault;
+  }
+}
+
+/** Whether an endpoint responded, but the client did not accept the response. */
+export function isUnverified(error: unknown): error is VerificationError | TrustError {
+  return error instanceof VerificationError || error instanceof TrustError;
 }
 
 /** The call took too long. A transaction may still become final. */

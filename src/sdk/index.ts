@@ -1,7 +1,7 @@
 /** The public interface of the npm package. This is the project's only barrel file. */
 export { createClient, ENDPOINTS_MAX } from "./createClient.ts";
 export { defaultClientLimits } from "./client.ts";
-export type { Client, ClientLimits, ClientOptions, Network } from "./client.ts";
+export type { Client, ClientLimits, ClientOptions, LenientClient, Network } from "./client.ts";
 export type { FollowNamespaceOptions, FollowOptions } from "./blocks/follow.ts";
 export type { NamespaceContent, NamespaceTransaction, VerifiedBlock } from "./blocks/verifiedBlock.ts";
 export type { Queued, Submission } from "./transactions/submit.ts";
@@ -14,17 +14,20 @@ export {
   type ConfirmationRevert,
 } from "./l1/confirmationErrors.ts";
 export type { NamespaceProofOnL1, TransactionProofOnL1 } from "./l1/l1Proof.ts";
-export { leaseWithKey, submitterOf, type ClientLease } from "./transactions/lease.ts";
+export { leaseWithKey, submitterOf } from "./public/leases.ts";
+export type { ClientLease } from "./transactions/lease.ts";
 export type { CallOptions } from "./deadline.ts";
+export type { CommitteeSource, EpochCommittee, TrustedCommittee } from "./trust/committees.ts";
 export {
+  accountProvider,
+  confirmedTransaction,
+  l1Committees,
+  l1Provider,
+  lightClientCheckpoints,
   pinnedCommittees,
-  type CommitteeSource,
-  type EpochCommittee,
-  type TrustedCommittee,
-} from "./trust/committees.ts";
-export { l1Committees } from "./l1/l1Committees.ts";
-export { lightClientCheckpoints } from "./l1/l1Checkpoints.ts";
-export { l1Provider, type Eip1193Provider, type L1ProviderOptions, type L1Reader } from "./l1/l1Provider.ts";
+  readKeyFiles,
+} from "./public/l1.ts";
+export type { Eip1193Provider, L1ProviderOptions, L1Reader } from "./l1/l1Provider.ts";
 export { clientFromNetwork, type NetworkClientOptions, type NetworkDescription } from "./network.ts";
 export {
   remoteArguments,
@@ -33,14 +36,9 @@ export {
   type RemoteArguments,
   type RemoteArgumentsOptions,
 } from "./remoteArguments.ts";
-export {
-  readKeyFiles,
-  type InstallArguments,
-  type KeyFile,
-  type KeyFileSource,
-} from "../l1/lightClient/installation.ts";
+export type { InstallArguments, KeyFile, KeyFileSource } from "../l1/lightClient/installation.ts";
 export type { AdoptArguments, LearnArguments } from "../l1/lightClient/remoteLightClient.ts";
-export { confirmedTransaction, type ConfirmedTransaction, type FinalBlock } from "../protocol/lightclient/l1Proofs.ts";
+export type { ConfirmedTransaction, FinalBlock } from "../protocol/lightclient/l1Proofs.ts";
 export {
   CheckpointsUnknownError,
   type CheckpointOnL1,
@@ -48,16 +46,9 @@ export {
   type LatestCheckpoint,
 } from "./l1/checkpointSource.ts";
 export type { EvidencePage, HandoverPage, HandoverQuery, Status, TransactionPlace } from "./transport/endpoints.ts";
-export {
-  publishSecret,
-  swapOutcome,
-  type ClosedProofOnChain,
-  type SwapOptions,
-  type SwapOutcome,
-} from "./swaps/outcome.ts";
+export type { ClosedProofOnChain, SwapOptions, SwapOutcome } from "./swaps/outcome.ts";
 export {
   SwapError,
-  swapId,
   type LegState,
   type Swap,
   type SwapChain,
@@ -65,11 +56,20 @@ export {
   type SwapFault,
   type SwapLeg,
 } from "./swaps/contract.ts";
-export { parseSwap, swapToJson } from "./swaps/quote.ts";
 export type { SwapRequest, SwapSide } from "./swaps/requestQuote.ts";
-export { endSwap, legState, lockSwap, quoteSwap } from "./swaps/taker.ts";
+export {
+  endSwap,
+  legState,
+  lockSwap,
+  parseSwap,
+  publishSecret,
+  quoteSwap,
+  swapId,
+  swapOutcome,
+  swapToJson,
+} from "./public/swaps.ts";
 export type { TakerOptions } from "./swaps/takerOptions.ts";
-export { accountProvider, type AccountProviderOptions } from "./l1/accountProvider.ts";
+export type { AccountProviderOptions } from "./l1/accountProvider.ts";
 export type { EthereumTransaction, TransactionSigner } from "./transactions/ethereum.ts";
 export {
   BusyError,
@@ -79,24 +79,35 @@ export {
   SdkError,
   SubmissionError,
   TimeoutError,
+  TrustError,
   VerificationError,
   type EndpointFailure,
+  type TrustFault,
   type VerificationFault,
 } from "./errors.ts";
-export { CommitteeId, Epoch, Height, NamespaceId, ValidatorId, View } from "../protocol/scalars.ts";
+export {
+  CommitteeId,
+  Epoch,
+  fromHex,
+  Height,
+  NamespaceId,
+  toHash,
+  toHex,
+  ValidatorId,
+  View,
+} from "./public/scalars.ts";
+export type { BytesLike, IntegerLike, Like } from "../base/codec/arguments.ts";
 export type { Hash } from "../base/crypto/hash.ts";
-export { toHash } from "../base/crypto/hash.ts";
 export type { Hex } from "../base/codec/hex.ts";
-export { fromHex, toHex } from "../base/codec/hex.ts";
 export type { Header } from "../protocol/Header.ts";
 export type { Extent, FinalizationQuery } from "../protocol/api/history.ts";
 export type { Confirmation } from "../protocol/lightclient/confirmation.ts";
 export type { FinalizedHeader } from "../protocol/lightclient/finalizedHeader.ts";
-export * as Statement from "../protocol/rollup/Statement.ts";
-export * as WithSequencer from "../protocol/rollup/withSequencer.ts";
-export * as WithoutSequencer from "../protocol/rollup/withoutSequencer.ts";
+export * as Statement from "./public/Statement.ts";
+export * as WithSequencer from "./public/withSequencer.ts";
+export * as WithoutSequencer from "./public/withoutSequencer.ts";
+export { after } from "./public/rollup.ts";
 export {
-  after,
   InputError,
   type CremaBlock,
   type InputFault,

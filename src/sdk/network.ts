@@ -1,6 +1,7 @@
-import { fromHex, toHex } from "../base/codec/hex.ts";
-import { toHash } from "../base/crypto/hash.ts";
-import type { Client, ClientOptions } from "./client.ts";
+import { address, optional, record, uint256, type BytesLike, type IntegerLike } from "../base/codec/arguments.ts";
+import * as Options from "./arguments/options.ts";
+import { contract, hash, url, urls } from "./arguments/values.ts";
+import type { ClientOptions, LenientClient } from "./client.ts";
 import { createClient } from "./createClient.ts";
 import { l1Committees } from "./l1/l1Committees.ts";
 import { ethersProvider, l1Provider, type L1Reader } from "./l1/l1Provider.ts";
@@ -32,24 +33,38 @@ const FIELDS = [
   "lightClient",
 ] as const satisfies readonly (keyof NetworkDescription)[];
 
+/** A description as a program may write it, or as a node's `/v1/network` has its values. */
+type Description = Omit<NetworkDescription, "chainId" | "epochLength" | "genesisHash"> & {
+  readonly chainId: IntegerLike;
+  readonly epochLength: IntegerLike;
+  readonly genesisHash: BytesLike;
+};
+
+const networkOptions = record<NetworkClientOptions>({ l1: optional(Options.l1Reader) });
+
 /** Creates a client from a network description. `options` take precedence. */
 export async function clientFromNetwork(
-  network: NetworkDescription,
-  { l1, ...options }: NetworkClientOptions = {},
-): Promise<Client> {
+  network: Description,
+  given: NetworkClientOptions = {},
+): Promise<LenientClient> {
+  record({}, "the contents of network.json (for a path, use clientFromNetworkFile)")(network, "network");
+  const { l1, ...options } = networkOptions(given, "options");
   // The compiler does not check JSON files, and `addresses.json` is easily mistaken for `network.json`.
   const missing = FIELDS.filter((field) => !(field in network));
   if (missing.length > 0) throw new TypeError(`the network description is missing ${missing.join(", ")}`);
-  const { l1Url, nodeUrls, epochLength, stakeTable, lightClient } = network;
-  const l1ChainId = BigInt(network.chainId);
-  const provider = l1 ? ethersProvider(l1, l1ChainId) : l1Provider({ urls: [l1Url], chainId: l1ChainId });
+  const stakeTable = address(network.stakeTable, "network.stakeTable");
+  const lightClient = contract(network.lightClient, "network.lightClient");
+  const l1ChainId = uint256(network.chainId, "network.chainId");
+  const provider = l1
+    ? ethersProvider(l1, l1ChainId)
+    : l1Provider({ urls: [url(network.l1Url, "network.l1Url")], chainId: l1ChainId });
   return createClient({
-    endpoints: nodeUrls,
+    endpoints: options.endpoints ?? urls(network.nodeUrls, "network.nodeUrls"),
     network: {
-      genesisHash: toHash(network.genesisHash),
+      genesisHash: hash(network.genesisHash, "network.genesisHash"),
       l1ChainId,
-      stakeTable: toHex(fromHex(stakeTable)),
-      epochLength: BigInt(epochLength),
+      stakeTable,
+      epochLength: Options.epochLength(network.epochLength, "network.epochLength"),
     },
     committees: l1Committees({ provider, stakeTable, lightClient }),
     ...options,

@@ -6,7 +6,7 @@ import { createNativeBls } from "../base/crypto/blsNative.ts";
 import { messageOf } from "../base/runtime/errors.ts";
 import { SetupError } from "../base/runtime/exitCode.ts";
 import { addressBookIn, type AddressBook } from "../l1/deployment/addressBook.ts";
-import type { Client } from "./client.ts";
+import type { LenientClient } from "./client.ts";
 import { clientFromNetwork, type NetworkClientOptions } from "./network.ts";
 
 /** These need Node, so they are not in the SDK's index, which also works in browsers. */
@@ -52,7 +52,7 @@ export function readNetworkFile(path: string): NetworkFile {
  * Creates a client from a network file. `options` take precedence. Signatures are verified with the native library if it is
  * available.
  */
-export async function clientFromNetworkFile(path: string, options: NetworkClientOptions = {}): Promise<Client> {
+export async function clientFromNetworkFile(path: string, options: NetworkClientOptions = {}): Promise<LenientClient> {
   const network = readNetworkFile(path);
   const bls = options.bls ?? (await createNativeBls().catch(() => undefined));
   return clientFromNetwork(network, { ...options, ...(bls && { bls }) });

@@ -1,6 +1,7 @@
 import type { Provider } from "ethers";
 
-import type { Hash } from "../base/crypto/hash.ts";
+import * as Argument from "../base/codec/arguments.ts";
+import type { BytesLike, IntegerLike, Like } from "../base/codec/arguments.ts";
 import { installArguments, type InstallArguments, type KeyFile } from "../l1/lightClient/installation.ts";
 import {
   adoptArguments,
@@ -14,7 +15,9 @@ import type { FinalizationQuery } from "../protocol/api/history.ts";
 import type { Header } from "../protocol/Header.ts";
 import * as Checkpoint from "../protocol/lightclient/checkpoint.ts";
 import * as L1Proofs from "../protocol/lightclient/l1Proofs.ts";
-import type { CommitteeId, Height } from "../protocol/scalars.ts";
+import type { Height } from "../protocol/scalars.ts";
+import { committeeSource, l1Reader } from "./arguments/options.ts";
+import { committeeId, contract, hash } from "./arguments/values.ts";
 import type { Client } from "./client.ts";
 import { SdkError } from "./errors.ts";
 import type { L1Reader } from "./l1/l1Provider.ts";
@@ -44,15 +47,32 @@ export type AdvanceArguments = [header: Header, certificate: L1Proofs.Certificat
  * `l1Hash` that the proofs need.
  */
 export interface RemoteArguments {
-  learn(id: CommitteeId, l1Hash: Hash): Promise<LearnArguments>;
+  learn(id: IntegerLike, l1Hash: BytesLike): Promise<LearnArguments>;
   /** Keys that are already in one of these files are not written again. `readKeyFiles` finds the files. */
-  install(id: CommitteeId, files?: readonly KeyFile[]): Promise<InstallArguments>;
-  adopt(l1Hash: Hash): Promise<AdoptArguments>;
+  install(id: IntegerLike, files?: readonly Like<KeyFile>[]): Promise<InstallArguments>;
+  adopt(l1Hash: BytesLike): Promise<AdoptArguments>;
   /** Defaults to the latest final block. */
-  advance(query?: FinalizationQuery): Promise<AdvanceArguments>;
+  advance(query?: Like<FinalizationQuery>): Promise<AdvanceArguments>;
 }
 
-export function remoteArguments(options: RemoteArgumentsOptions): RemoteArguments {
+const remoteOptions = Argument.record<RemoteArgumentsOptions>({
+  client: Argument.withMethods<Client>("a client, as createClient returns it", "finalization"),
+  committees: committeeSource,
+  l1: l1Reader,
+  stakeTable: contract,
+  lightClient: contract,
+});
+const keyFiles = Argument.list(
+  Argument.record<KeyFile>({
+    commitment: Argument.integer,
+    account: contract,
+    keys: Argument.list(hash),
+    sources: Argument.count,
+  }),
+);
+
+export function remoteArguments(given: RemoteArgumentsOptions): RemoteArguments {
+  const options = remoteOptions(given, "options");
   const { client, committees, stakeTable, lightClient } = options;
   const ask = askerOf(options.l1);
 
@@ -62,8 +82,9 @@ export function remoteArguments(options: RemoteArgumentsOptions): RemoteArgument
   }
 
   return {
-    learn: (id, l1Hash) => learnArguments(ask, l1Hash, stakeTable, id),
-    install: async (id, files = []) => {
+    learn: async (id, l1Hash) => learnArguments(ask, hash(l1Hash, "l1Hash"), stakeTable, committeeId(id, "id")),
+    install: async (number, known = []) => {
+      const [id, files] = [committeeId(number, "id"), keyFiles(known, "files")];
       const trusted = await committees.committee(id, async (wanted, isGenuine) => {
         const given = await client.committee(wanted);
         if (given !== undefined && isGenuine(given)) return given;
@@ -73,7 +94,7 @@ export function remoteArguments(options: RemoteArgumentsOptions): RemoteArgument
       return installArguments(trusted.committee, files);
     },
     adopt: async (l1Hash) => {
-      const proven = await proveClient(ask, l1Hash, lightClient);
+      const proven = await proveClient(ask, hash(l1Hash, "l1Hash"), lightClient);
       return adoptArguments(proven, proven.isFrozen ? undefined : await checkpointAt(proven.height));
     },
     advance: async (query = { kind: "latest" }) => {

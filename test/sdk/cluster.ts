@@ -2,7 +2,13 @@ import { systemClock } from "../../src/base/runtime/clock.ts";
 import { silentLogger } from "../../src/base/runtime/logger.ts";
 import { createApi, type Api } from "../../src/node/gateway/http/server.ts";
 import * as Header from "../../src/protocol/Header.ts";
-import { createClient, pinnedCommittees, type Client, type ClientOptions, type Network } from "../../src/sdk/index.ts";
+import {
+  createClient,
+  pinnedCommittees,
+  type ClientOptions,
+  type LenientClient,
+  type Network,
+} from "../../src/sdk/index.ts";
 import type { Fetch } from "../../src/sdk/transport/transport.ts";
 import { memoryNode, type MemoryNode } from "../node/gateway/http/memoryNode.ts";
 import { bls, Chain, config, domain, EPOCH_LENGTH, GENESIS_MS, genesis, makeCommittee } from "../support/chain.ts";
@@ -23,7 +29,7 @@ export const TRUST_SECONDS = 14n * 86_400n;
 export interface Cluster {
   readonly node: MemoryNode;
   readonly endpoints: readonly string[];
-  client(options?: Partial<ClientOptions>): Promise<Client>;
+  client(options?: Partial<ClientOptions>): Promise<LenientClient>;
   /** Closes one node's HTTP interface. */
   closeNode(index: number): Promise<void>;
   close(): Promise<void>;

@@ -28,6 +28,7 @@ const INTEGER = /^(?:0|[1-9]\d{0,77}|0[xX][0-9a-fA-F]{1,64})$/;
 const DIGITS = /^[0-9a-fA-F]*$/;
 /** Wider elements have a byte order, so their bytes would be a guess. */
 const BYTE_VIEWS = new Set(["Uint8Array", "Uint8ClampedArray", "Int8Array", "DataView"]);
+const RECORDS = new Set(["Object", "Module"]);
 const BUFFERS = new Set(["ArrayBuffer", "SharedArrayBuffer"]);
 
 /** Unlike `instanceof`, this recognizes objects from another realm, such as a frame or Jest's sandbox. */
@@ -87,6 +88,10 @@ function bytesOf(value: unknown, name: string, expected: string): Uint8Array {
 
 /** Always returns a copy, so the caller may reuse its buffer. */
 export const bytes: Converter<Uint8Array> = (value, name) => bytesOf(value, name, "a Uint8Array or a 0x string");
+
+/** Does not copy a `Uint8Array`. Use it only where the bytes are read before the call returns. */
+export const borrowedBytes: Converter<Uint8Array> = (value, name) =>
+  value instanceof Uint8Array && value.length > 0 ? value : bytes(value, name);
 
 export function fixedBytes(length: number): Converter<Uint8Array> {
   const expected = `${length} bytes, as a Uint8Array or a 0x string`;
@@ -161,10 +166,12 @@ export function optional<T>(convert: Converter<T>): Converter<T | undefined> {
   return (value, name) => (value === undefined || value === null ? undefined : convert(value, name));
 }
 
-export function list<T>(convert: Converter<T>): Converter<T[]> {
+/** An array that needs no change is returned itself. */
+export function list<T>(convert: Converter<T>): Converter<readonly T[]> {
   return (value, name) => {
     if (!Array.isArray(value)) throw wrongArgument(name, "an array", value);
-    return Array.from(value, (item: unknown, i) => convert(item, `${name}[${i}]`));
+    const items = Array.from(value, (item: unknown, i) => convert(item, `${name}[${i}]`));
+    return items.every((item, i) => item === value[i]) ? (value as readonly T[]) : items;
   };
 }
 
@@ -182,8 +189,8 @@ export function fieldOf(value: unknown, key: string): unknown {
 }
 
 /**
- * Converts the listed fields of an object, and drops those that are absent. Other fields are kept as they are, because programs
- * pass their own larger objects.
+ * Converts the listed fields of an object, and drops those that are absent. Other fields are kept, because programs pass their own
+ * larger objects. An object that needs no change is returned itself.
  */
 export function record<T extends object>(
   fields: { readonly [K in keyof T]: Converter<T[K] | undefined> },
@@ -191,11 +198,15 @@ export function record<T extends object>(
 ): Converter<T> {
   const entries = Object.entries<Converter<unknown>>(fields);
   return (value, name) => {
-    if (typeof value !== "object" || value === null || classOf(value) !== "Object") {
-      if (classOf(value) !== "Module") throw wrongArgument(name, expected, value);
+    if (typeof value !== "object" || value === null || !RECORDS.has(classOf(value))) {
+      throw wrongArgument(name, expected, value);
     }
-    const others = Object.entries(value as object).filter(([key]) => !Object.hasOwn(fields, key));
-    const converted = entries.map(([key, convert]) => [key, convert(fieldOf(value, key), `${name}.${key}`)]);
+    const converted = entries.map(([key, convert]) => [key, convert(fieldOf(value, key), `${name}.${key}`)] as const);
+    const isSame = converted.every(([key, field]) =>
+      field === undefined ? !(key in value) : field === fieldOf(value, key),
+    );
+    if (isSame) return value as T;
+    const others = Object.entries(value).filter(([key]) => !Object.hasOwn(fields, key));
     return Object.fromEntries([...others, ...converted.filter(([, field]) => field !== undefined)]) as T;
   };
 }

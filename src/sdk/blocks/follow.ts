@@ -5,9 +5,9 @@ import * as Header from "../../protocol/Header.ts";
 import type { NamespaceBlock } from "../../protocol/lightclient/confirmation.ts";
 import * as Confirmation from "../../protocol/lightclient/confirmation.ts";
 import type { FinalizedHeader } from "../../protocol/lightclient/finalizedHeader.ts";
-import { Height, type NamespaceId } from "../../protocol/scalars.ts";
+import { Height, type Epoch, type NamespaceId } from "../../protocol/scalars.ts";
 import * as Transaction from "../../protocol/Transaction.ts";
-import { isTransient, VerificationError } from "../errors.ts";
+import { isTransient, TrustError, VerificationError } from "../errors.ts";
 import * as Endpoints from "../transport/endpoints.ts";
 import { proveHeader, withFreshAnchor, type ProofReader } from "../trust/finality.ts";
 import { requireProven } from "../trust/trust.ts";
@@ -34,10 +34,10 @@ export interface Follower extends ProofReader {
   readonly onPoll?: ((failure: Error | undefined) => void) | undefined;
 }
 
-/** The next height to fetch, and the hash of its parent. */
+/** The next height to fetch, and the block before it. */
 interface Cursor {
   height: Height;
-  parent: Hash | undefined;
+  parent: { readonly hash: Hash; readonly epoch: Epoch } | undefined;
 }
 
 /**
@@ -81,7 +81,7 @@ async function* pages<T extends VerifiedBlock>(
       for (const block of page) {
         yield block;
         cursor.height = Height(block.header.height + 1n);
-        cursor.parent = block.hash;
+        cursor.parent = { hash: block.hash, epoch: block.header.epoch };
       }
       if (page.length === 0) await waiter.wait(cursor.height, signal);
     }
@@ -133,6 +133,7 @@ function askNamespace(
         for (const block of blocks) requireProven(Confirmation.verifyWhole(block, namespace), endpoint);
         if (finalized === undefined) throw unproven(last.header, blocks.length, endpoint);
         await trust.block({ header: last.header, finalized, ...(history !== undefined && { history }) }, endpoint);
+        requireSameChain(blocks, cursor, endpoint);
         return blocks.map((block) => ({
           ...contentOf(namespace, block, finalized),
           isNewest: block.header.height >= newest,
@@ -157,7 +158,8 @@ function askBlocks(
       const last = blocks.at(-1);
       if (last === undefined) return [];
       requireLinked(blocks, cursor, endpoint);
-      const finalized = await proveHeader(follower, last.header, signal);
+      const finalized = await proveHeader(follower, last.header, endpoint, signal);
+      requireSameChain(blocks, cursor, endpoint);
       return blocks.map(({ header }) => ({ hash: Header.hash(header), header, finalized }));
     },
     signal,
@@ -165,7 +167,8 @@ function askBlocks(
 }
 
 function requireLinked(blocks: readonly { readonly header: Header.Header }[], cursor: Cursor, endpoint: string): void {
-  let { height: expected, parent } = cursor;
+  let expected = cursor.height;
+  let parent: Hash | undefined;
   for (const { header } of blocks) {
     if (header.height !== expected)
       throw new VerificationError(endpoint, { code: "gap", expected, given: header.height });
@@ -175,6 +178,18 @@ function requireLinked(blocks: readonly { readonly header: Header.Header }[], cu
     parent = Header.hash(header);
     expected = Height(expected + 1n);
   }
+}
+
+/** Call this once the blocks are proven final. A resume replaces final blocks, and always starts a later epoch. */
+function requireSameChain(
+  [first]: readonly { readonly header: Header.Header }[],
+  { parent }: Cursor,
+  endpoint: string,
+): void {
+  if (first === undefined || parent === undefined || first.header.parent === parent.hash) return;
+  const { height, epoch } = first.header;
+  if (epoch > parent.epoch) throw new TrustError(endpoint, { code: "chain-resumed", height });
+  throw new VerificationError(endpoint, { code: "not-the-parent", height });
 }
 
 function unproven(header: Header.Header, blocks: number, endpoint: string): VerificationError {

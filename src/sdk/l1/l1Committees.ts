@@ -1,6 +1,6 @@
 import { Contract } from "ethers";
 
-import { ZERO_HASH } from "../../base/crypto/hash.ts";
+import { toHash, ZERO_HASH } from "../../base/crypto/hash.ts";
 import { STATE_REMEDY } from "../../l1/rpc/atOneBlock.ts";
 import { isHistoryGone, L1HistoryError } from "../../l1/rpc/history.ts";
 import * as Committee from "../../protocol/Committee.ts";
@@ -12,6 +12,7 @@ import { ethersProvider, type L1Reader } from "./l1Provider.ts";
 const STAKE_TABLE = ["function committee(uint64 id) view returns (uint48 createdBlock, uint208 commitment)"];
 const LIGHT_CLIENT = [
   "function state() view returns (uint48 height, uint32 epochShift, uint32 committee, uint48 trustedUntil, uint48 freshAt, uint48 keptAt)",
+  "function DOMAIN() view returns (bytes32)",
   "function trustedFrom() view returns (uint64)",
   "function TRUST_PERIOD() view returns (uint256)",
   "function EPOCH_LENGTH() view returns (uint48)",
@@ -49,6 +50,7 @@ export function l1Committees({ provider, stakeTable, lightClient, blockTag }: L1
   }
 
   return {
+    domain: async () => toHash(String(await client.getFunction("DOMAIN").staticCall())),
     committee: async (id, ask) => {
       const [createdNumber = 0n, commitment] = await read(table, "committee", id);
       if (createdNumber === 0n) return undefined;

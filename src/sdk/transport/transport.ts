@@ -5,7 +5,7 @@ import { sleep, type Clock } from "../../base/runtime/clock.ts";
 import { messageOf, reasonOf } from "../../base/runtime/errors.ts";
 import type { ProblemCode } from "../../protocol/api/problemKinds.ts";
 import * as Views from "../../protocol/api/views.ts";
-import { EndpointsError, hasCode, isBusy, PendingError, ProblemError, SdkError, VerificationError } from "../errors.ts";
+import { EndpointsError, hasCode, isBusy, isUnverified, PendingError, ProblemError, SdkError } from "../errors.ts";
 import { race, type Attempt, type Failure, type Verdict } from "./race.ts";
 
 /** The part of `fetch` that the SDK uses. */
@@ -157,7 +157,7 @@ function mostInformative(failures: readonly Failure[]): SdkError {
   return (
     errors.find((error) => error instanceof PendingError) ??
     errors.find((error) => error instanceof ProblemError && !hasCode(error, ENDPOINT_SPECIFIC)) ??
-    errors.find((error) => error instanceof VerificationError) ??
+    errors.find(isUnverified) ??
     errors[0] ??
     new EndpointsError(
       failures.map(({ endpoint, error }) => ({ endpoint, reason: withoutSecrets(describeFailure(error), endpoint) })),
@@ -201,7 +201,7 @@ async function readJson(response: FetchResponse, maximum: number, attempt: Attem
   try {
     return JSON.parse(text + decoder.decode());
   } catch {
-    throw new AnswerError(`status ${String(response.status)} without JSON`);
+    throw new AnswerError(`status ${String(response.status)} without JSON, so this is a proxy or not a Crema node`);
   }
 }
 

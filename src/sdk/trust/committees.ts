@@ -1,3 +1,4 @@
+import type { Hash } from "../../base/crypto/hash.ts";
 import { expectPresent } from "../../base/runtime/assert.ts";
 import { setNewest } from "../../base/runtime/keepNewest.ts";
 import type * as Committee from "../../protocol/Committee.ts";
@@ -14,6 +15,8 @@ export interface CommitteeSource {
   committee(id: CommitteeId, ask: AskCommittee): Promise<TrustedCommittee | undefined>;
   /** The latest active committee known to the source. The client learns later ones from handovers. */
   activeCommittee(): Promise<EpochCommittee>;
+  /** The EIP-712 domain separator of the network that these committees belong to. Read only to explain a failure. */
+  domain?(): Promise<Hash>;
 }
 
 /** Fetches a committee, trying each endpoint until `isGenuine` accepts the response. */

@@ -2,7 +2,7 @@ import { keepNewest } from "../../base/runtime/keepNewest.ts";
 import * as Header from "../../protocol/Header.ts";
 import type { FinalizedHeader } from "../../protocol/lightclient/finalizedHeader.ts";
 import { Epoch } from "../../protocol/scalars.ts";
-import { VerificationError } from "../errors.ts";
+import { TrustError } from "../errors.ts";
 import type { CommitteeSource, EpochCommittee } from "./committees.ts";
 import { InFlight } from "./inFlight.ts";
 
@@ -56,7 +56,7 @@ export function createEpochCommittees(
       active = { ...active, epoch: Epoch(active.epoch + 1n), committee: header.nextCommittee };
       learn(active);
     }
-    if (active === from) throw new VerificationError(endpoint, { code: "no-handover", epoch: from.epoch });
+    if (active === from) throw new TrustError(endpoint, { code: "no-handover", epoch: from.epoch });
   }
 
   async function learnUpTo(epoch: Epoch): Promise<EpochCommittee | undefined> {

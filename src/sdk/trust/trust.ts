@@ -8,7 +8,7 @@ import * as Epochs from "../../protocol/Epochs.ts";
 import * as Header from "../../protocol/Header.ts";
 import * as Confirmation from "../../protocol/lightclient/confirmation.ts";
 import * as FinalizedHeader from "../../protocol/lightclient/finalizedHeader.ts";
-import { VerificationError, type VerificationFault } from "../errors.ts";
+import { TrustError, VerificationError, type TrustFault, type VerificationFault } from "../errors.ts";
 import * as Endpoints from "../transport/endpoints.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { AskCommittee, CommitteeSource } from "./committees.ts";
@@ -33,7 +33,7 @@ export interface TrustOptions {
   readonly nowMs: () => number;
 }
 
-/** Verifies what an endpoint claims to be final. Both methods throw `VerificationError` if it is not proven. */
+/** Verifies what an endpoint claims to be final. Both methods throw `VerificationError` or `TrustError` unless it is proven. */
 export interface Trust {
   finalized(finalized: FinalizedHeader.FinalizedHeader, endpoint: string): Promise<void>;
   block(confirmed: Confirmation.ConfirmedBlock, endpoint: string): Promise<void>;
@@ -56,25 +56,31 @@ export function committeeRequests(transport: Transport): TrustOptions["ask"] {
   };
 }
 
+/** What is wrong with a finalized header, if anything. */
+type Finding = { readonly lie: VerificationFault } | { readonly doubt: TrustFault } | undefined;
+
+function requireNone(finding: Finding, endpoint: string): void {
+  if (finding === undefined) return;
+  throw "lie" in finding ? new VerificationError(endpoint, finding.lie) : new TrustError(endpoint, finding.doubt);
+}
+
 export function createTrust(options: TrustOptions): Trust {
   const remembered = new Set<Hash>();
-  const inFlight = new InFlight<Hash, VerificationFault | undefined>();
+  const inFlight = new InFlight<Hash, Finding>();
   const epochCommittees = createEpochCommittees(
     options.committees,
     options.ask.handovers,
     async (handover, endpoint) => {
-      const fault = await findSignatureFault(options, handover);
-      if (fault !== undefined) throw new VerificationError(endpoint, fault);
+      requireNone(await findSignatureFault(options, handover), endpoint);
     },
   );
 
   async function finalized(given: FinalizedHeader.FinalizedHeader, endpoint: string): Promise<void> {
     const fingerprint = fingerprintOf(given);
     if (remembered.has(fingerprint)) return;
-    const find = async (): Promise<VerificationFault | undefined> =>
+    const find = async (): Promise<Finding> =>
       (await findSignatureFault(options, given)) ?? findEpochFault(epochCommittees, given.header, options.epochLength);
-    const fault = await inFlight.share(fingerprint, find);
-    if (fault !== undefined) throw new VerificationError(endpoint, fault);
+    requireNone(await inFlight.share(fingerprint, find), endpoint);
     remembered.add(fingerprint);
     keepNewest(remembered, REMEMBERED_HEADERS_MAX);
   }
@@ -101,36 +107,37 @@ function fingerprintOf({ header, certificate }: FinalizedHeader.FinalizedHeader)
  * SDK-3: a finalized header is valid if and only if its committee comes from the trusted source and is still trusted, a quorum
  * signed it, its timestamp is not in the future, and the committee was active in its epoch.
  */
-async function findSignatureFault(
-  options: TrustOptions,
-  given: FinalizedHeader.FinalizedHeader,
-): Promise<VerificationFault | undefined> {
+async function findSignatureFault(options: TrustOptions, given: FinalizedHeader.FinalizedHeader): Promise<Finding> {
   const { header } = given;
+  // Lies are looked for first, so that a forged header is not blamed on the client's clock or its committees.
+  const malformed = FinalizedHeader.checkForm(given, header.committee, options.epochLength);
+  if (malformed !== undefined) return { lie: malformed };
   const trusted = await options.committees.committee(header.committee, options.ask.committee);
-  if (trusted === undefined) return { code: "unknown-committee", committee: header.committee };
-  const now = BigInt(Math.floor(options.nowMs())) / MS_PER_SECOND;
-  if (now >= trusted.trustedUntil) {
-    return { code: "committee-not-trusted", committee: header.committee, trustedUntil: trusted.trustedUntil };
-  }
-  if (header.timestamp / MS_PER_SECOND > now + HEADER_DRIFT_SECONDS) {
-    return { code: "header-from-future", height: header.height, timestamp: header.timestamp, now };
-  }
+  if (trusted === undefined) return { doubt: { code: "unknown-committee", committee: header.committee } };
   const verdict = FinalizedHeader.verify(given, trusted.committee, options);
-  return verdict.ok ? undefined : verdict.fault;
+  if (!verdict.ok) return { lie: verdict.fault };
+  const now = BigInt(Math.floor(options.nowMs())) / MS_PER_SECOND;
+  const { trustedUntil } = trusted;
+  if (now >= trustedUntil)
+    return { doubt: { code: "committee-not-trusted", committee: header.committee, trustedUntil } };
+  if (header.timestamp / MS_PER_SECOND > now + HEADER_DRIFT_SECONDS) {
+    return { doubt: { code: "header-from-future", height: header.height, timestamp: header.timestamp, now } };
+  }
+  return undefined;
 }
 
 async function findEpochFault(
   epochCommittees: EpochCommittees,
   { epoch, height, committee }: Header.Header,
   epochLength: bigint,
-): Promise<VerificationFault | undefined> {
+): Promise<Finding> {
   const active = await epochCommittees(epoch);
-  if (active === undefined) return { code: "epoch-too-old", epoch };
+  if (active === undefined) return { doubt: { code: "epoch-too-old", epoch } };
   if (active.committee !== committee) {
-    return { code: "wrong-committee", given: committee, expected: active.committee };
+    return { lie: { code: "wrong-committee", given: committee, expected: active.committee } };
   }
   const expected = Epochs.at(height, epochLength, active.epochShift);
-  return epoch === expected ? undefined : { code: "wrong-epoch", given: epoch, expected };
+  return epoch === expected ? undefined : { lie: { code: "wrong-epoch", given: epoch, expected } };
 }
 
 /** Throws `VerificationError` unless the light client has verified the response. */

@@ -6,8 +6,13 @@ import * as Header from "../../../src/protocol/Header.ts";
 import type { FinalizedHeader } from "../../../src/protocol/lightclient/finalizedHeader.ts";
 import { CommitteeId, Epoch, Height, View } from "../../../src/protocol/scalars.ts";
 import * as Vote from "../../../src/protocol/Vote.ts";
-import { VerificationError } from "../../../src/sdk/errors.ts";
-import { pinnedCommittees, type CommitteeSource, type VerificationFault } from "../../../src/sdk/index.ts";
+import { isUnverified } from "../../../src/sdk/errors.ts";
+import {
+  pinnedCommittees,
+  type CommitteeSource,
+  type TrustFault,
+  type VerificationFault,
+} from "../../../src/sdk/index.ts";
 import { NamespaceId } from "../../../src/sdk/index.ts";
 import { createTrust, HEADER_DRIFT_SECONDS, type TrustOptions } from "../../../src/sdk/trust/trust.ts";
 import { bls, Chain, certify, domain, EPOCH_LENGTH, finalize, GENESIS_MS, makeCommittee } from "../../support/chain.ts";
@@ -34,12 +39,15 @@ function trustOf(committees: CommitteeSource, nowMs = GENESIS_MS + 60_000, ask =
 }
 const source = pinnedCommittees([first.committee], TRUST_SECONDS);
 
-async function faultOf(given: FinalizedHeader, trust = trustOf(source)): Promise<VerificationFault | undefined> {
+async function faultOf(
+  given: FinalizedHeader,
+  trust = trustOf(source),
+): Promise<VerificationFault | TrustFault | undefined> {
   try {
     await trust.finalized(given, "endpoint");
     return undefined;
   } catch (error) {
-    if (error instanceof VerificationError) return error.fault;
+    if (isUnverified(error)) return error.fault;
     throw error;
   }
 }
