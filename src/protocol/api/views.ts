@@ -46,7 +46,12 @@ export const submission = z.codec(
     decode: ({ data, encoding: given }, context) => {
       const bytes = decodeData(data, given);
       if (bytes !== undefined) return { data: bytes };
-      const message = `expected ${given ?? "hex"} data`;
+      const message =
+        given === "base64"
+          ? "expected standard base64 with padding"
+          : data.startsWith("0x")
+            ? "expected two hexadecimal digits for each byte after 0x"
+            : 'expected hexadecimal that starts with 0x; for base64, add "encoding": "base64"';
       context.issues.push({ code: "custom", message, path: ["data"], input: data.slice(0, 80) });
       return z.NEVER;
     },

@@ -138,7 +138,15 @@ const lease: Converter<ClientLease> = (value, name) => {
   const checked = leaseFields(value, name);
   const sign = async (message: Uint8Array): Promise<Uint8Array> =>
     signature(await checked.sign.call(value, message), `the result of ${name}.sign`);
-  return { ...checked, id: checked.id, namespace: checked.namespace, sign };
+  return {
+    ...checked,
+    namespace: checked.namespace,
+    sign,
+    // The caller's id may be a getter that changes at a renewal.
+    get id() {
+      return uint64(fieldOf(value, "id"), `${name}.id`);
+    },
+  };
 };
 
 const limit = optional(amount);

@@ -18,6 +18,7 @@ import { bindRoutes } from "./routes/endpoint.ts";
 import { createHandlers, type PublicNetwork } from "./routes/handlers.ts";
 import { l1Ring } from "./routes/l1Ring.ts";
 import { createApiMetrics, measureRequests } from "./routes/metrics.ts";
+import { addNetworkFile } from "./routes/networkFile.ts";
 import { addOperations } from "./routes/operations.ts";
 import { addPage } from "./routes/page.ts";
 import { addQuestions } from "./routes/questions.ts";
@@ -77,6 +78,7 @@ export async function createApi(dependencies: ApiDependencies): Promise<Api> {
   addStream(app, limits, { queries, clock, metrics, logger });
   addQuestions(app, limits, { queries, clock, blockLimits: config.limits });
   addOperations(app, { queries, clock, registry, nodeMetrics, runbook });
+  addNetworkFile(app, network);
   addPage(app, limits, page, network?.l1Url);
 
   return {

@@ -68,9 +68,21 @@ function decodeBody<P extends z.ZodType, Q extends z.ZodType, B extends z.ZodTyp
   return decode(route.body, body, "body");
 }
 
+/** Replaces zod's messages. A schema's own message takes precedence. */
+function inWords(issue: z.core.$ZodRawIssue): string {
+  if (issue.input === undefined) return "this is required";
+  if (issue.code === "unrecognized_keys") return `this route does not take ${issue.keys.join(", ")}`;
+  if (issue.code === "invalid_value") return `expected ${issue.values.map(String).join(" or ")}`;
+  if (issue.code === "too_big")
+    return `expected at most ${String(issue.maximum)}${issue.origin === "string" ? " characters" : ""}`;
+  if (issue.code !== "invalid_type") return "this value is not allowed; /openapi.json describes the format";
+  if (issue.expected === "object") return "expected a JSON object";
+  return `expected ${Array.isArray(issue.input) ? "a single" : "a"} ${issue.expected}`;
+}
+
 /** Handlers get only values that the route's schema allows. */
 export function decode<S extends z.ZodType>(schema: S, value: unknown, part: "path" | "query" | "body"): z.output<S> {
-  const result = z.safeParse(schema, value);
+  const result = z.safeParse(schema, value, { error: inWords });
   if (result.success) return result.data;
   const issues = result.error.issues.slice(0, ISSUES_MAX).map((issue) => ({
     at: issue.path.map(String).join("."),

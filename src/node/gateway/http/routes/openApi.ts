@@ -2,6 +2,8 @@ import * as z from "zod";
 
 import { PROBLEM_MEDIA_TYPE } from "../../../../base/http/problemDetails.ts";
 import * as Views from "../../../../protocol/api/views.ts";
+import * as Wire from "../../../../protocol/api/wire.ts";
+import { PARAMETER_EXAMPLES, RESPONSE_EXAMPLES, SUBMISSION_EXAMPLE } from "./examples.ts";
 import { OTHER_ROUTES, type OtherRoute } from "./otherRoutes.ts";
 import { OCTETS, routes, STREAM_PATH, type Route } from "./table.ts";
 
@@ -9,6 +11,15 @@ import { OCTETS, routes, STREAM_PATH, type Route } from "./table.ts";
 export const API_VERSION = "1.0.0";
 
 type Json = Readonly<Record<string, unknown>>;
+
+/** Schemas stay inline, where programs already read them. Code generators name their types after these titles. */
+const TITLES = new Map<unknown, string>(
+  Object.entries({ ...Views, ...Wire }).map(([name, schema]) => [schema, capitalized(name)]),
+);
+
+function capitalized(name: string): string {
+  return `${name.charAt(0).toUpperCase()}${name.slice(1)}`;
+}
 
 /** The OpenAPI 3.1 document of all routes. */
 export function openApiDocument(version: string): Json {
@@ -22,27 +33,29 @@ export function openApiDocument(version: string): Json {
   return {
     openapi: "3.1.0",
     info: { title: "Crema node", version, license: { name: "Apache-2.0", identifier: "Apache-2.0" } },
+    servers: [{ url: "/", description: "The node that served this document" }],
     paths,
     components: { schemas: { Problem: jsonSchema(Views.problem) } },
   };
 }
 
 function operation(name: string, route: Route): Json {
-  const body = jsonSchema(route.body);
+  const body = { title: `${capitalized(name)}Request`, ...jsonSchema(route.body) };
   const hasBody = route.method === "POST";
-  const success = (description: string): Json => ({
+  const response = { title: `${capitalized(name)}Response`, ...jsonSchema(route.response) };
+  const success = (description: string, example?: unknown): Json => ({
     description,
-    content: content(jsonSchema(route.response), route.toOctets !== undefined),
+    content: content(response, route.toOctets !== undefined, example),
   });
   return {
     operationId: name,
     summary: route.summary,
     parameters: [...parameters(route.params, "path"), ...parameters(route.query, "query")],
     ...(hasBody && {
-      requestBody: { required: true, content: content(body, route.fromOctets !== undefined) },
+      requestBody: { required: true, content: content(body, route.fromOctets !== undefined, SUBMISSION_EXAMPLE) },
     }),
     responses: {
-      "200": success("Success"),
+      "200": success("Success", RESPONSE_EXAMPLES[name]),
       ...(route.isPending !== undefined && { "202": success("Accepted; not final yet") }),
       default: problemResponse(),
     },
@@ -62,13 +75,16 @@ function streamOperation(): Json {
   };
 }
 
-function otherOperation({ name, method, path, summary, mediaType }: OtherRoute): Json {
+function otherOperation({ name, method, path, summary, mediaType, query }: OtherRoute): Json {
   const body = { [mediaType]: { schema: { type: mediaType === "application/json" ? "object" : "string" } } };
   const names = [...path.matchAll(/\{(\w+)\}/g)].map(([, parameter]) => parameter);
   return {
     operationId: name,
     summary,
-    parameters: names.map((parameter) => ({ name: parameter, in: "path", required: true, schema: { type: "string" } })),
+    parameters: [
+      ...names.map((parameter) => ({ name: parameter, in: "path", required: true, schema: { type: "string" } })),
+      ...(query ? parameters(query, "query") : []),
+    ],
     ...(method === "post" && { requestBody: { required: true, content: body } }),
     responses: { "200": { description: "Success", content: body }, default: problemResponse() },
   };
@@ -79,9 +95,9 @@ function problemResponse(): Json {
   return { description: "Failure (RFC 9457)", content: { [PROBLEM_MEDIA_TYPE]: { schema } } };
 }
 
-function content(schema: Json, octets: boolean): Json {
+function content(schema: Json, octets: boolean, example?: unknown): Json {
   const raw = { [OCTETS]: { schema: { type: "string", format: "binary" } } };
-  return { "application/json": { schema }, ...(octets && raw) };
+  return { "application/json": { schema, example }, ...(octets && raw) };
 }
 
 function parameters(schema: z.ZodType, place: "path" | "query"): Json[] {
@@ -92,16 +108,25 @@ function parameters(schema: z.ZodType, place: "path" | "query"): Json[] {
     in: place,
     required: place === "path" || !z.safeParse(member, undefined).success,
     schema: jsonSchema(member),
+    example: PARAMETER_EXAMPLES[name],
   }));
 }
 
 /** The input side of a codec is its JSON form, for both requests and responses. */
 function jsonSchema(schema: z.core.$ZodType): Json {
-  const described = z.toJSONSchema(schema, { io: "input", unrepresentable: "any", override: closeObject });
+  const described = z.toJSONSchema(schema, { io: "input", unrepresentable: "any", override: annotate });
   return Object.fromEntries(Object.entries(described).filter(([name]) => name !== "$schema"));
 }
 
 /** The document describes what this release sends. Encoding drops every field that a schema does not name. */
-function closeObject({ jsonSchema: described }: { readonly jsonSchema: z.core.JSONSchema.BaseSchema }): void {
+function annotate({
+  zodSchema,
+  jsonSchema: described,
+}: {
+  readonly zodSchema: unknown;
+  readonly jsonSchema: z.core.JSONSchema.BaseSchema;
+}): void {
+  const title = TITLES.get(zodSchema);
+  if (title !== undefined) described.title = title;
   if (described.type === "object") described.additionalProperties ??= false;
 }

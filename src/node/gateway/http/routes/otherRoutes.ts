@@ -1,3 +1,5 @@
+import * as z from "zod";
+
 import { PAGE_PATH } from "../../../../base/http/page.ts";
 import { QUESTIONS_PATH } from "../../../../protocol/api/wire.ts";
 import { OCTETS } from "./table.ts";
@@ -9,9 +11,17 @@ export interface OtherRoute {
   readonly path: string;
   readonly summary: string;
   readonly mediaType: string;
+  readonly query?: z.ZodType;
 }
 
 const JSON_TYPE = "application/json";
+
+export const NETWORK_FILE_PATH = "/v1/network.json";
+
+const httpUrl = z
+  .url({ protocol: /^https?$/, error: "expected a URL that starts with http:// or https://" })
+  .optional();
+export const networkFileQuery = z.strictObject({ l1Url: httpUrl, nodeUrl: httpUrl });
 
 /** The routes for operators, browsers and other nodes. They have no schema in the table, but the OpenAPI document lists them. */
 export const OTHER_ROUTES: readonly OtherRoute[] = [
@@ -49,6 +59,15 @@ export const OTHER_ROUTES: readonly OtherRoute[] = [
     path: "/runbook/{name}",
     summary: "What to do about an alert.",
     mediaType: "text/plain",
+  },
+  {
+    name: "getNetworkFile",
+    method: "get",
+    path: NETWORK_FILE_PATH,
+    summary:
+      "A `network.json` for the SDK and the commands. Not authenticated: compare it with the published addresses.",
+    mediaType: JSON_TYPE,
+    query: networkFileQuery,
   },
   { name: "openApi", method: "get", path: "/openapi.json", summary: "This document.", mediaType: JSON_TYPE },
   {

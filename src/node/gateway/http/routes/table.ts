@@ -10,17 +10,26 @@ import type { Caller } from "../limits/clientLimits.ts";
 export const OCTETS = "application/octet-stream";
 
 const pageLimit = (maximum: number) =>
-  z.codec(z.string().regex(/^[1-9]\d{0,3}$/), z.int().min(1).max(maximum), {
+  z.codec(z.string().regex(/^[1-9]\d{0,3}$/, `expected a number from 1 to ${maximum}`), z.int().min(1).max(maximum), {
     decode: Number,
     encode: String,
   });
 
 const anchor = Views.anchor.optional();
 
-const blockReference = z.union([z.literal("latest"), Scalar.hash, Scalar.height]);
+const blockReference = z.union(
+  [z.literal("latest"), Scalar.hash, Scalar.height],
+  "expected a height in decimal, a block hash with 0x, or latest",
+);
+
+/** Python writes a boolean with a capital. */
+const flag = z.codec(z.enum(["true", "false", "True", "False"], "expected true or false"), z.enum(["true", "false"]), {
+  decode: (text) => (text.toLowerCase() === "true" ? "true" : "false"),
+  encode: (text) => text,
+});
 
 /** Whether to hold the response until the transaction is final, with a timeout of a few seconds. */
-const wait = z.enum(["true", "false"]).optional();
+const wait = flag.optional();
 
 export const streamQuery = z.strictObject({ from: Scalar.height.optional() });
 
@@ -191,7 +200,7 @@ export const routes = {
     summary: "Handovers of epochs above `after`; with `changes=true` only those that install a new committee.",
     query: z.strictObject({
       after: Scalar.epoch,
-      changes: z.enum(["true", "false"]).optional(),
+      changes: flag.optional(),
       limit: pageLimit(Views.PAGE_MAX).optional(),
     }),
     response: Views.handoverPage,
@@ -215,7 +224,12 @@ export const routes = {
     path: "/v1/evidence",
     summary: "Verified evidence of slashable faults, oldest first.",
     query: z.strictObject({
-      from: z.codec(z.string().regex(/^\d{1,15}$/), z.int().min(0), { decode: Number, encode: String }).optional(),
+      from: z
+        .codec(z.string().regex(/^\d{1,15}$/, "expected a decimal integer"), z.int().min(0), {
+          decode: Number,
+          encode: String,
+        })
+        .optional(),
       limit: pageLimit(Views.PAGE_MAX).optional(),
     }),
     response: Views.evidencePage,
