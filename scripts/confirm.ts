@@ -3,16 +3,9 @@
  *
  *   node scripts/confirm.ts <network.json of `npm start`>
  */
-import { isError, JsonRpcProvider, Wallet } from "ethers";
+import { JsonRpcProvider, Wallet } from "ethers";
 
-import {
-  Height,
-  type L1Entries,
-  lightClientCheckpoints,
-  NotCheckpointedError,
-  type Position,
-  WithoutSequencer,
-} from "crema";
+import { Height, type L1Entries, lightClientCheckpoints, type Position, WithoutSequencer } from "crema";
 import { confirmationVerifierAt } from "crema/contracts";
 import { clientFromNetworkFile, readNetworkFile } from "crema/node";
 
@@ -24,7 +17,7 @@ const { lightClient, deployedAtBlock } = network;
 const provider = new JsonRpcProvider(network.l1Url);
 const client = await clientFromNetworkFile(path);
 
-// The namespace is the transaction's chain id. To submit raw bytes, use client.submit(NamespaceId(4242n), bytes).
+// The namespace is the transaction's chain id. To submit raw bytes, use client.submit(4242, bytes).
 const user = new Wallet(Wallet.createRandom().privateKey);
 // Waits for finality and verifies it against the committee on L1. A node can withhold a response, but not forge one.
 const { namespace, hash, confirmation } = await client.submitEthereum(user, {
@@ -55,17 +48,7 @@ for await (const block of client.follow(namespace, { from: height })) {
 // 3. Verify on L1, once a relayer has posted a checkpoint at or above the block.
 const checkpoints = lightClientCheckpoints({ provider, lightClient, deployedAtBlock });
 const verifier = confirmationVerifierAt(network.confirmationVerifier, provider);
-for (;;) {
-  try {
-    const proof = await client.proveTransaction(confirmation, checkpoints);
-    await verifier.verifyTransaction(proof.block, proof.namespace, proof.transaction);
-    break;
-  } catch (error) {
-    // A newer checkpoint invalidates the proof, so build a new one.
-    const isReplaced = isError(error, "CALL_EXCEPTION") && error.revert?.name === "ConfirmationUnknownCheckpoint";
-    if (!isReplaced && !(error instanceof NotCheckpointedError)) throw error;
-    await new Promise((resolve) => setTimeout(resolve, 1_000));
-  }
-}
+const proof = await client.waitForProof(confirmation, checkpoints);
+await verifier.verifyTransaction(proof.block, proof.namespace, proof.transaction);
 console.log(`verified on L1 by ${network.confirmationVerifier}`);
 provider.destroy();
