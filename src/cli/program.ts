@@ -9,6 +9,7 @@ import { addOpOrder, addOpTags } from "./commands/opProxies.ts";
 import { addOpSidecar } from "./commands/opSidecar.ts";
 import { addOpSigner } from "./commands/opSigner.ts";
 import { addDeploy, addDev, addRelayer, addVersion } from "./commands/programs.ts";
+import { addFollow, addProve, addSubmit } from "./commands/shell.ts";
 import { addCommittee, addStake } from "./commands/stake.ts";
 import { addRegister, addSeat, addValidator } from "./commands/validator.ts";
 import { addExamples } from "./examples.ts";
@@ -21,6 +22,7 @@ export function createProgram(): Command {
 
   const groups = {
     "Networks:": [addDev, addRelayer, addDeploy],
+    "Transactions:": [addSubmit, addFollow, addProve],
     "Validators:": [
       addKeygen,
       addRegister,

@@ -1,6 +1,7 @@
 import { createInterface } from "node:readline/promises";
 
 import { systemClock } from "../runtime/clock.ts";
+import { codeOf } from "../runtime/errors.ts";
 
 let isSpinning = false;
 
@@ -8,6 +9,23 @@ let isSpinning = false;
 export function print(line: string): void {
   if (isSpinning) process.stderr.write(CLEAR_LINE);
   process.stdout.write(`${sanitize(line)}\n`);
+}
+
+/**
+ * Prints one line of many, and waits until the reader has room for it. Resolves to false if the reader has gone, as `head` does
+ * once it has enough.
+ */
+export function printInTurn(line: string): Promise<boolean> {
+  const { stdout } = process;
+  // The callback gets the error too, but an event without a listener would end the process.
+  if (stdout.listenerCount("error") === 0) stdout.on("error", () => undefined);
+  return new Promise((resolve, reject) => {
+    stdout.write(`${sanitize(line)}\n`, (error) => {
+      if (error === null || error === undefined) resolve(true);
+      else if (codeOf(error) === "EPIPE") resolve(false);
+      else reject(error);
+    });
+  });
 }
 
 /** Prints a notice or an error to stderr. */
