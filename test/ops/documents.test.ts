@@ -133,6 +133,11 @@ describe("the documents match the code", () => {
     expect(lines.filter((line) => !tested.has(line.trim()))).toEqual([]);
   });
 
+  it("the guide for L1 quotes the contract that tests run", () => {
+    const contract = read("contracts/examples/Inbox.sol").replaceAll('"../', '"crema/contracts/');
+    expect(read("docs/verify-on-l1.md")).toContain(contract);
+  });
+
   it("Solidity in documents compiles", () => {
     const found = [
       "README.md",

@@ -1,14 +1,21 @@
+import { concat, dataSlice, Interface, keccak256 } from "ethers";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
+import { toJson } from "../../../src/base/codec/json.ts";
 import { toHash } from "../../../src/base/crypto/hash.ts";
 import { expectPresent } from "../../../src/base/runtime/assert.ts";
 import { systemClock } from "../../../src/base/runtime/clock.ts";
 import { silentLogger } from "../../../src/base/runtime/logger.ts";
+import { ringReader } from "../../../src/l1/lightClient/ring.ts";
 import { createApi, type Api } from "../../../src/node/gateway/http/server.ts";
+import * as Calldata from "../../../src/protocol/api/calldata.ts";
 import type * as Committee from "../../../src/protocol/Committee.ts";
 import * as Header from "../../../src/protocol/Header.ts";
 import {
   CommitteeId,
+  confirmationErrorsAbi,
+  confirmationRevertOf,
+  confirmedTransaction,
   createClient,
   Height,
   l1Committees,
@@ -18,6 +25,8 @@ import {
   type CheckpointSource,
   type Client,
   type CommitteeSource,
+  type Confirmation,
+  type LastingProof,
 } from "../../../src/sdk/index.ts";
 import type { AskCommittee } from "../../../src/sdk/trust/committees.ts";
 import { deployRemote, note, viewL1 } from "../../contracts/support/remote.ts";
@@ -33,6 +42,7 @@ const OTHER = NamespaceId(5353n);
 let contracts: Contracts;
 let node: MemoryNode;
 let api: Api;
+let endpoint: string;
 let client: Client;
 let committees: CommitteeSource;
 let checkpoints: CheckpointSource;
@@ -49,8 +59,9 @@ beforeAll(async () => {
   api = await createApi({ queries: node.queries, config, clock: systemClock, logger: silentLogger });
   committees = l1Committees({ provider, stakeTable, lightClient, blockTag: "latest" });
   checkpoints = lightClientCheckpoints({ provider, lightClient, deployedAtBlock: 0, logRangeBlocks: 60 });
+  endpoint = await api.listen({ host: "127.0.0.1", port: 0 });
   client = await createClient({
-    endpoints: [await api.listen({ host: "127.0.0.1", port: 0 })],
+    endpoints: [endpoint],
     network: {
       genesisHash: Header.hash(node.chain.at(0).header),
       l1ChainId: contracts.domain.chainId,
@@ -238,5 +249,119 @@ describe("light clients on other chains", () => {
     await remote.client.advance(...(await make.advance()));
     expect((await remote.client.state()).height).toBe(node.chain.tip.header.height);
     expect(await rejection(make.install(CommitteeId(9n)))).toMatchObject({ name: "RemoteArgumentsError" });
+  });
+});
+
+describe("a lasting proof", () => {
+  const DATA = Uint8Array.of(8, 8);
+  let confirmation: Confirmation;
+  let route: string;
+  let proof: LastingProof;
+  const postNext = async (laterSeconds: bigint): Promise<void> => {
+    await post(Number((await node.finalize()).header.height), laterSeconds);
+  };
+  const deployInbox = () => contracts.ethers.deployContract("Inbox", [contracts.lightClient.target, NAMESPACE]);
+
+  beforeAll(async () => {
+    await postNext(700n);
+    const { hash } = await client.enqueue(NAMESPACE, DATA);
+    await client.enqueue(NAMESPACE, Uint8Array.of(9));
+    await client.enqueue(OTHER, Uint8Array.of(9));
+    await postNext(1n);
+    confirmation = await client.waitForFinality(NAMESPACE, hash);
+    route = `${endpoint}/v1/namespaces/${String(NAMESPACE)}/transactions/${hash}/calldata`;
+  });
+
+  it("is not available while only the latest checkpoint covers the block", async () => {
+    const control = new AbortController();
+    const onWait = (soonestMs: number | undefined): void => control.abort(soonestMs);
+    const waiting = client.waitForProof(confirmation, checkpoints, { signal: control.signal, onWait });
+    expect(await rejection(waiting)).toBe(599_000);
+  });
+
+  it("is not needed to name the error of a stale proof, in a transaction to a user's contract", async () => {
+    const { block } = await client.proveTransaction(confirmation, checkpoints);
+    await postNext(700n);
+    const caller = await contracts.ethers.deployContract("VerifierCaller");
+    const inbox = await deployInbox();
+    for (const [contract, send] of [
+      [caller, () => caller.accept(contracts.verifier.target, block)],
+      [inbox, () => inbox.accept(confirmedTransaction(confirmation, block))],
+    ] as const) {
+      const name = "ConfirmationUnknownCheckpoint";
+      expect(confirmationRevertOf(await rejection(send()))).toMatchObject({
+        name,
+        args: { position: 64n },
+        isStale: true,
+      });
+      expect(contract.interface.getError(name)?.name).toBe(name);
+    }
+  });
+
+  it("has errors whose ABI is the same in the SDK and in Solidity, and covers the verifier and the library", async () => {
+    const errorsOf = ({ fragments }: Pick<Interface, "fragments">): string[] =>
+      fragments.filter(({ type }) => type === "error").map((each) => each.format("full"));
+    const ours = errorsOf(new Interface(confirmationErrorsAbi));
+    const caller = await contracts.ethers.getContractFactory("VerifierCaller");
+    const inbox = await contracts.ethers.getContractFactory("Inbox");
+    expect(errorsOf(caller.interface).sort()).toEqual(ours);
+    const used = [...errorsOf(contracts.verifier.interface), ...errorsOf(inbox.interface)];
+    expect(used.filter((each) => !ours.includes(each))).toEqual([]);
+  });
+
+  it("is encoded as ethers encodes it, by the route too, and the contracts take those bytes", async () => {
+    proof = await client.waitForProof(confirmation, checkpoints);
+    const { block, namespace, transaction, confirmed } = proof;
+    const encoded = Calldata.byCheckpoint(confirmation, block, { verifier: undefined, validUntil: undefined });
+    const query = `checkpoint=${String(block.checkpoint.height)}&position=${String(block.position)}`;
+    expect(await (await fetch(`${route}?${query}`)).json()).toEqual(JSON.parse(toJson(encoded)));
+
+    const { verifier, ethers } = contracts;
+    expect(encoded.calldata).toBe(
+      verifier.interface.encodeFunctionData("verifyTransaction", [block, namespace, transaction]),
+    );
+    expect(await ethers.provider.call({ to: verifier.target, data: encoded.calldata ?? "" })).toBe("0x");
+
+    const inbox = await deployInbox();
+    const data = concat([inbox.interface.getFunction("accept").selector, encoded.proof]);
+    expect(data).toBe(inbox.interface.encodeFunctionData("accept", [confirmed]));
+    await contracts.world.operator.sendTransaction({ to: inbox.target, data });
+    expect(await inbox.isConfirmed(keccak256(DATA))).toBe(true);
+
+    const fresh = dataSlice(inbox.interface.encodeFunctionData("accept", [confirmedTransaction(confirmation)]), 4);
+    expect(await (await fetch(`${route}?kind=certificate`)).json()).toMatchObject({
+      kind: "certificate",
+      proof: fresh,
+    });
+  });
+
+  it("uses the ring that a gateway reads", async () => {
+    const { kept } = await ringReader(contracts.ethers.provider, await contracts.lightClient.getAddress(), 0)();
+    const stored = (await checkpoints.checkpoints(Height(0n))).filter(({ position }) => position !== 64n);
+    expect(kept).toEqual(stored.map(({ height, position }) => ({ height, position })));
+    expect(kept[0]?.position).toBe(proof.block.position);
+  });
+
+  it("is refused by the route, with the reason, if the node cannot read L1 or the query is wrong", async () => {
+    const problems = [
+      ["", "l1-unavailable"],
+      ["checkpoint=1&position=0", "malformed-request"],
+      ["checkpoint=999&position=0", "unknown-block"],
+      ["checkpoint=999&position=65", "malformed-request"],
+      ["position=3", "malformed-request"],
+    ] as const;
+    for (const [query, code] of problems) {
+      expect(await (await fetch(`${route}?${query}`)).json(), query).toMatchObject({ code });
+    }
+  });
+
+  it("outlasts other checkpoints, and is replaced no sooner than it says", async () => {
+    const until = BigInt((proof.validUntilMs ?? 0) / 1_000);
+    const { ringInterval } = contracts.parameters;
+    expect(Number((until - (await contracts.now())) / ringInterval)).toBeGreaterThanOrEqual(62);
+    await postNext(until - ringInterval - (await contracts.now()));
+    await contracts.verifier.verifyBlock(proof.block);
+    await postNext(ringInterval);
+    expect(confirmationRevertOf(await rejection(contracts.verifier.verifyBlock(proof.block)))?.isStale).toBe(true);
   });
 });

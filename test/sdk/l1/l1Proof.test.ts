@@ -42,6 +42,54 @@ describe("which checkpoint a block is proven against", () => {
     expect(Checkpoint.choose(all, Height(40n))?.position).toBe(Checkpoint.LATEST_POSITION);
     expect(Checkpoint.choose(all, Height(41n))).toBeUndefined();
   });
+
+  /** A full ring, whose newest entry is at position 9, and whose oldest is at position 10. */
+  const full = Array.from({ length: 64 }, (_, age) => at(BigInt(1_000 - age), BigInt((73 - age) % 64)));
+  const time = { interval: 10n, keptAt: 6_495n, now: 6_497n };
+
+  it("is never an entry that is about to be replaced", () => {
+    expect(Checkpoint.keptUntil(10n, time)).toBe(6_500n);
+    expect(Checkpoint.keptUntil(9n, time)).toBe(7_130n);
+    expect(Checkpoint.choose(full, Height(1n))).toEqual(at(968n, 41n));
+    expect(Checkpoint.chooseLasting(full, Height(1n), time)).toEqual(at(969n, 42n));
+  });
+
+  it("is lasting only if it stays for 8 intervals, even after the relayers have paused", () => {
+    const choose = (now: bigint) => Checkpoint.chooseLasting(full, Height(1_000n), { ...time, now });
+    expect(choose(7_130n - Checkpoint.INTERVALS_MIN * 10n)).toEqual(at(1_000n, 9n));
+    expect(choose(7_131n - Checkpoint.INTERVALS_MIN * 10n)).toBeUndefined();
+    expect(choose(7_140n)).toEqual(at(1_000n, 9n));
+  });
+});
+
+describe("waiting for a lasting proof", () => {
+  const outage = Object.assign(new Error("connection refused"), { code: "ECONNREFUSED" });
+
+  async function confirmed() {
+    const { hash } = await client.enqueue(NAMESPACE, Uint8Array.of(1));
+    await cluster.node.finalize();
+    await cluster.node.finalize();
+    return client.waitForFinality(NAMESPACE, hash);
+  }
+
+  it("passes over the latest checkpoint, and outlasts an outage of L1", async () => {
+    const confirmation = await confirmed();
+    const answers = [[stored(1, Checkpoint.LATEST_POSITION)], undefined, [stored(2, 7n)]];
+    const checkpoints = () => {
+      const answer = answers.shift();
+      return answer === undefined ? Promise.reject(outage) : Promise.resolve(answer);
+    };
+    const { block } = await client.waitForProof(confirmation, { checkpoints });
+    expect(block).toMatchObject({ position: 7n, checkpoint: { height: 2n } });
+  });
+
+  it("fails at once if L1 never answered, and names what it waited for at the deadline", async () => {
+    const confirmation = await confirmed();
+    await expect(client.waitForProof(confirmation, { checkpoints: () => Promise.reject(outage) })).rejects.toBe(outage);
+    await expect(client.waitForProof(confirmation, sourceOf(), { timeoutMs: 30 })).rejects.toThrow(
+      "waiting for L1 to keep a checkpoint at or above height 1 took longer than 30 ms",
+    );
+  });
 });
 
 describe("SDK-7: proof arguments for L1", () => {
