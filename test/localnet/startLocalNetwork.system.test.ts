@@ -18,6 +18,7 @@ import { NamespaceId } from "../../src/protocol/scalars.ts";
 import { LEASED_OVERHEAD_BYTES, PLAIN_OVERHEAD_BYTES } from "../../src/protocol/Transaction.ts";
 import { clientFromNetworkFile } from "../../src/sdk/networkFile.ts";
 import { leaseWithKey, submitterOf } from "../../src/sdk/transactions/lease.ts";
+import { submitFollowAndProve } from "../cli/shellJourney.ts";
 import { until } from "../support/until.ts";
 
 const TIMEOUT_MS = 300_000;
@@ -63,6 +64,9 @@ describe("two networks at once", { timeout: TIMEOUT_MS }, () => {
     expect([existsSync(other.dataDir), processesIn(other.dataDir)]).toEqual([false, []]);
     expect(processesIn(local.dataDir)).toHaveLength(5);
   });
+
+  it("take a transaction from a shell to L1, where the gateway gives the same calldata", () =>
+    submitFollowAndProve(local.networkFile));
 
   it("finalize 2 MiB without a lease, and refuse one byte more", async () => {
     const bytes = TRANSACTION_BYTES - PLAIN_OVERHEAD_BYTES;
