@@ -1,3 +1,5 @@
+// The types of a user's project may not know `Symbol.asyncDispose` yet.
+/// <reference lib="esnext.disposable" preserve="true" />
 import * as z from "zod";
 
 import { systemClock } from "../src/base/runtime/clock.ts";
