@@ -1,9 +1,10 @@
-import { MaxUint256 } from "ethers";
+import { MaxUint256, parseEther } from "ethers";
 
 import { systemRandom } from "../src/base/runtime/random.ts";
 import { mined } from "../src/l1/account.ts";
 import { developmentTokenAt, leasesAt } from "../src/l1/contracts.ts";
 import type { AddressBook } from "../src/l1/deployment/addressBook.ts";
+import { developmentLessee } from "../src/l1/developmentLessee.ts";
 import type { RpcProvider } from "../src/l1/rpc/rpcProvider.ts";
 import type { NamespaceId } from "../src/protocol/scalars.ts";
 import { submitterOf } from "../src/sdk/transactions/lease.ts";
@@ -11,6 +12,9 @@ import { submitterOf } from "../src/sdk/transactions/lease.ts";
 export const SECONDS_PER_DAY = 86_400;
 const BYTES_PER_SECOND = 100_000n;
 const DAYS = 7n;
+const LESSEE_WEI = parseEther("100");
+/** Enough to lease most of the capacity for a month. */
+const LESSEE_TOKENS = parseEther("10000000");
 
 /** A lease together with its submitter's key. */
 export interface LocalLease {
@@ -45,4 +49,14 @@ export async function takeLeases(
     taken.push({ id, namespace, seed });
   }
   return taken;
+}
+
+/** Funds the account that `crema lease` pays with by default. After a restart, this tops it up if it is running low. */
+export async function fundLessee(provider: RpcProvider, book: AddressBook): Promise<void> {
+  const { address } = developmentLessee();
+  const bank = await provider.getSigner(0);
+  const token = developmentTokenAt(book.token, bank);
+  const [wei, tokens] = await Promise.all([provider.getBalance(address), token.balanceOf(address)]);
+  if (wei < LESSEE_WEI / 2n) await mined(bank.sendTransaction({ to: address, value: LESSEE_WEI }));
+  if (tokens < LESSEE_TOKENS / 2n) await mined(token.mint(address, LESSEE_TOKENS));
 }

@@ -16,7 +16,7 @@ import { deployContracts } from "./deployment.ts";
 import type { DevChain } from "./devChain.ts";
 import { startL1, type L1Node } from "./l1Node.ts";
 import { writeCluster, type Layout } from "./layout.ts";
-import { SECONDS_PER_DAY, takeLeases, type LocalLease } from "./leases.ts";
+import { fundLessee, SECONDS_PER_DAY, takeLeases, type LocalLease } from "./leases.ts";
 import { L1_BLOCK_SECONDS, localClusterConfig } from "./localCluster.ts";
 import type { StartOptions } from "./options.ts";
 import { freePorts, holdPorts } from "./ports.ts";
@@ -108,6 +108,7 @@ export async function bringUp(setup: BringUp): Promise<LocalNetwork> {
 
   const leases = isNew ? await deployAndLease(setup, l1) : [];
   const book = readAddressBook(layout.addressBook);
+  await fundLessee(l1.client.provider, book);
   const stakers = await createStakers(l1.client.provider, book);
   const parts = { saved, ports, l1, bls, book, stakers, leases };
   const validators = await enrolValidators(setup, parts);

@@ -401,6 +401,15 @@ groups:
         annotations:
           summary: "Crema is slow to accept the chain's blocks"
           runbook_url: http://127.0.0.1:8080/runbook/CremaOpNotTaken
+      - alert: CremaOpLeaseEnding
+        expr: >-
+          (crema_op_lease_end_timestamp_seconds > 0) - time() < 3 * 86400
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "the chain's lease ends within three days, or has ended"
+          runbook_url: http://127.0.0.1:8080/runbook/CremaOpLeaseEnding
   - name: crema-op-signer
     rules:
       - alert: CremaOpSignerBehind

@@ -3,6 +3,7 @@ import { Command } from "commander";
 import { withVersion } from "../base/program/version.ts";
 import { addChecks, addHealth, addMembers, addStatus } from "./commands/checks.ts";
 import { addKeygen, addKeys } from "./commands/keys.ts";
+import { addLease } from "./commands/lease.ts";
 import { addMarketMaker } from "./commands/marketMaker.ts";
 import { addL1Snapshot, addResume, addRun, addSigner } from "./commands/node.ts";
 import { addOpOrder, addOpTags } from "./commands/opProxies.ts";
@@ -35,6 +36,7 @@ export function createProgram(): Command {
       addL1Snapshot,
     ],
     "Stake:": [addStake, addCommittee],
+    "Bandwidth:": [addLease],
     "OP Stack chains:": [addOpSidecar, addOpOrder, addOpTags, addOpSigner],
     "Swaps:": [addMarketMaker],
     "Checks:": [addStatus, addHealth, addMembers, addChecks, addVersion],

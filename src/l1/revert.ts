@@ -31,6 +31,10 @@ const SENTENCES: Readonly<Record<string, (given: Given) => string>> = {
   BlsPrecompileFailed: () => DAMAGED,
   ERC20InsufficientBalance: ({ tokens }) =>
     `this requires ${tokens("needed")}, but the account has ${tokens("balance")}`,
+  LeasesCostTooHigh: ({ tokens }) =>
+    `the price has risen from ${tokens("maxCost")} to ${tokens("cost")}: run this again`,
+  LeasesDaysInvalid: () => "these days are no longer on sale, because a new day has begun: run this again",
+  LeasesSoldOut: ({ text }) => `on one of the days, less than ${text("free")} bytes per second are left`,
   StakeTableAlreadySettled: ({ text }) => `the penalty of validator ${text("id")} has already been settled`,
   StakeTableBlockHasCommittee: () => "a new committee has already been created",
   StakeTableKeyKnown: ({ text }) =>

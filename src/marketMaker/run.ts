@@ -15,7 +15,7 @@ import * as HandoverIndex from "../protocol/HandoverIndex.ts";
 import { isTransient } from "../sdk/errors.ts";
 import { clientFromNetworkFile, readNetworkFile } from "../sdk/networkFile.ts";
 import { READING_CREMA } from "../sdk/service/cremaProblems.ts";
-import { readLeases } from "../sdk/service/leaseFile.ts";
+import { LeaseWatch } from "../sdk/service/leaseWatch.ts";
 import type { ChainConfig, MarketMakerConfig } from "./config.ts";
 import { openEscrowChain, type EscrowChain } from "./escrowChain.ts";
 import { notReady } from "./limits.ts";
@@ -75,7 +75,7 @@ async function serve(
   }
   const client = await clientFromNetworkFile(config.network, {
     bls: await createNativeBls(),
-    leases: readLeases(config, logger)(HandoverIndex.LISTED),
+    ...new LeaseWatch(config, logger, clock).clientOptions(HandoverIndex.LISTED, signal),
     onPoll: (failure) => {
       problems.note(READING_CREMA, failure);
     },

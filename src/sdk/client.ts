@@ -16,7 +16,7 @@ import type { CheckpointSource } from "./l1/checkpointSource.ts";
 import type { NamespaceProofOnL1, TransactionProofOnL1 } from "./l1/l1Proof.ts";
 import type { LastingNamespaceProof, LastingProof, WaitForProofOptions } from "./l1/lastingProof.ts";
 import type { EthereumTransaction, TransactionSigner } from "./transactions/ethereum.ts";
-import type { ClientLease } from "./transactions/lease.ts";
+import type { ClientLease, LeaseOptions } from "./transactions/lease.ts";
 import type { Queued, Submission } from "./transactions/submit.ts";
 import type { EvidencePage, HandoverPage, HandoverQuery, Status, TransactionPlace } from "./transport/endpoints.ts";
 import type { Fetch } from "./transport/transport.ts";
@@ -177,7 +177,7 @@ export interface LenientClient extends Client {
   evidence(from: IntegerLike, options?: CallOptions): Promise<EvidencePage>;
 }
 
-export interface ClientOptions {
+export interface ClientOptions extends LeaseOptions {
   /** Base URLs of nodes, such as `http://127.0.0.1:8080`. The first one is preferred until another one proves faster. */
   readonly endpoints: readonly string[];
   readonly network: Like<Network>;

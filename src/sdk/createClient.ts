@@ -37,7 +37,7 @@ export async function createClient(given: ClientOptions): Promise<LenientClient>
   });
   const openStream = options.openStream === null ? undefined : (options.openStream ?? globalStream());
   const openWaiter = createBlockWaiters({ endpoints, openStream, clock, pollMs: limits.pollMs });
-  const useLease = createLeaseUser(options.leases ?? [], network.genesisHash, clock);
+  const useLease = createLeaseUser(options.leases ?? [], network.genesisHash, clock, options);
   return clientMethods({
     ...limits,
     transport,

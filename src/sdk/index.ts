@@ -16,6 +16,7 @@ export {
 export type { NamespaceProofOnL1, TransactionProofOnL1 } from "./l1/l1Proof.ts";
 export { leaseWithKey, submitterOf } from "./public/leases.ts";
 export type { ClientLease } from "./transactions/lease.ts";
+export type { LeaseEnding, LeaseSource } from "./transactions/leaseTracker.ts";
 export type { CallOptions } from "./deadline.ts";
 export type { CommitteeSource, EpochCommittee, TrustedCommittee } from "./trust/committees.ts";
 export {

@@ -16,6 +16,8 @@ export interface NetworkDescription {
   readonly epochLength: number;
   readonly stakeTable: string;
   readonly lightClient: string;
+  /** The address of `Leases`. Without it, the client does not look for the end or the renewals of a lease on L1. */
+  readonly leases?: string;
 }
 
 export interface NetworkClientOptions extends Partial<ClientOptions> {
@@ -67,6 +69,7 @@ export async function clientFromNetwork(
       epochLength: Options.epochLength(network.epochLength, "network.epochLength"),
     },
     committees: l1Committees({ provider, stakeTable, lightClient }),
+    ...(network.leases !== undefined && { leaseSource: { provider, contract: network.leases } }),
     ...options,
   });
 }

@@ -11,6 +11,7 @@ import { clientFromNetwork, type NetworkClientOptions } from "./network.ts";
 
 /** These need Node, so they are not in the SDK's index, which also works in browsers. */
 export { createNativeBls };
+export { LeaseFileError, readLeaseFile } from "./leaseFile.ts";
 
 const schema = z.object({
   l1Url: z.url(),

@@ -28,7 +28,7 @@ describe("describing a contract revert", () => {
   });
 
   it("refers only to errors and arguments that exist", () => {
-    const known = [stakeTable, contractInterface("DevelopmentToken")];
+    const known = [stakeTable, contractInterface("DevelopmentToken"), contractInterface("Leases")];
     for (const name of EXPLAINED_ERRORS) {
       const contract = known.find((each) => each.getError(name) !== null);
       const inputs = contract?.getError(name)?.inputs ?? [];

@@ -72,6 +72,7 @@ const healthy = {
   // A sidecar of an OP Stack chain
   confirms: true,
   reachesL1: true,
+  leaseHoursLeft: 73,
   // The chain's bond signer
   signerReads: true,
   signerWaitsSeconds: 0,
@@ -196,6 +197,8 @@ const FAULTS: readonly (readonly [alert: string, what: string, fault: Fault, oth
   ],
   ["CremaOpSequencerSilent", "op-node hangs", { event: ({ sidecar }) => sidecar.restarts.inc() }],
   ["CremaOpNotTaken", "the lease is used up", { event: ({ sidecar }) => sidecar.notTaken.inc() }],
+  ["CremaOpLeaseEnding", "the lease ends in less than three days", { leaseHoursLeft: 71 }],
+  ["CremaOpLeaseEnding", "the lease has ended", { leaseHoursLeft: -0.01 }],
   ["CremaOpSignerBehind", "a block waits for its signature", { signerWaitsSeconds: 901 }],
   ["CremaOpSignerBehind", "the signer cannot read from Crema", { signerReads: false }],
   [
@@ -284,6 +287,7 @@ function validator(clock: ManualClock, now: () => Situation) {
         peers: now().peers,
         mempool: { transactions: 0, bytes: 0 },
       }),
+      leaseChargedBytes: () => 0,
       sizes: () => ({}),
     },
     l1: {
@@ -369,7 +373,8 @@ function relayer(clock: ManualClock, now: () => Situation) {
 function sidecar(clock: ManualClock, now: () => Situation) {
   const metrics = createSidecarMetrics();
   const live = (): void => {
-    const { confirms, reachesL1 } = now();
+    const { confirms, reachesL1, leaseHoursLeft } = now();
+    metrics.leaseEnd.set(clock.wallMs() / 1_000 + leaseHoursLeft * 3_600);
     if (confirms) metrics.confirmedTimestamp.set(clock.wallMs() / 1_000);
     if (reachesL1) metrics.safeTimestamp.set(clock.wallMs() / 1_000);
   };

@@ -108,9 +108,7 @@ describe("the documents match the code", () => {
   });
 
   it("the integration guide's code matches the checked scripts", () => {
-    const scripts = ["scripts/confirm.ts", "scripts/lease.ts", "scripts/swap.ts", "src/sdk/networkFile.ts"]
-      .map(read)
-      .join("\n");
+    const scripts = ["scripts/confirm.ts", "scripts/swap.ts", "src/sdk/networkFile.ts"].map(read).join("\n");
     const lines = new Set(scripts.split("\n").map((line) => line.trim()));
     const all = [...read("docs/integration.md").matchAll(/```ts\n([\s\S]*?)```/g)].map(([, block = ""]) => block);
     // `npm run test:package` runs the others.

@@ -87,7 +87,7 @@ function validatorRegistry(): Registry {
   };
   measuredSigner(registry, { sign: never });
   registerNodeMetrics(registry, {
-    core: { status: never, sizes: () => ({}) },
+    core: { status: never, leaseChargedBytes: () => 0, sizes: () => ({}) },
     l1: { finalized: () => undefined, reachable: () => false, lightClient: () => "live", endpoints: () => [] },
     health: never,
     clock: systemClock,

@@ -34,7 +34,8 @@ export function readEngineSecret(path: string): Uint8Array {
   }
 }
 
-function requireSecret(text: string, path: string, setting: string): Uint8Array {
+/** Like `readKey`, for text that has been read already. */
+export function requireSecret(text: string, path: string, setting: string): Uint8Array {
   const secret = parseSecret(text, path);
   if (!("reason" in secret)) return secret;
   throw new ConfigError([`${setting} must hold 32 bytes in hexadecimal: ${path}: ${secret.reason}`]);

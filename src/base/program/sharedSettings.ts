@@ -19,13 +19,13 @@ export const SHARED_FIELDS = {
   },
   leaseId: {
     env: "CREMA_OP_LEASE_ID",
-    description: "id of the chain's bandwidth lease on L1",
+    description: "id of the chain's bandwidth lease on L1; needed only if leaseKeyFile is a bare key",
     parse: optional(wholeNumber),
     default: "",
   },
   leaseKeyFile: {
     env: "CREMA_OP_LEASE_KEY_FILE",
-    description: "file with the key of the lease's submitter",
+    description: "file from `crema lease buy`, or one with the key of the lease's submitter",
     parse: optional(text()),
     default: "",
   },
@@ -38,6 +38,6 @@ export const SHARED_FIELDS = {
 } as const satisfies Table;
 
 export const LEASE_RELATION: Relation<Pick<Values<typeof SHARED_FIELDS>, "leaseId" | "leaseKeyFile">> = {
-  sentence: "leaseId and leaseKeyFile must be set together",
-  holds: ({ leaseId, leaseKeyFile }) => (leaseId === null) === (leaseKeyFile === null),
+  sentence: "leaseId needs leaseKeyFile",
+  holds: ({ leaseId, leaseKeyFile }) => leaseId === null || leaseKeyFile !== null,
 };

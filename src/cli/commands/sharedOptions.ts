@@ -18,7 +18,7 @@ export function addL1Options(command: Command): Command {
   return addJsonOption(command.optionsGroup("Output:"));
 }
 
-function addAccountOptions(command: Command): Command {
+export function addAccountOptions(command: Command): Command {
   const keyFile = "private key in hexadecimal, or encrypted JSON keystore; chmod 600";
   command
     .optionsGroup("Account:")

@@ -1,11 +1,15 @@
 import * as z from "zod";
 
 import { setExitCode } from "../../base/program/exit.ts";
-import { print } from "../../base/program/terminal.ts";
+import { print, printNotice } from "../../base/program/terminal.ts";
 import { EXIT_FAILURE } from "../../base/runtime/exitCode.ts";
 import { readSidecarStatus, readSignerStatus } from "../../opstack/statusDocument.ts";
 
-const answer = z.looseObject({ status: z.string(), isReady: z.boolean() });
+const answer = z.looseObject({
+  status: z.string(),
+  isReady: z.boolean(),
+  lease: z.looseObject({ warning: z.string().optional() }).optional(),
+});
 const signerAnswer = z.looseObject({ status: z.string(), ready: z.boolean() });
 const TIMEOUT_MS = 5_000;
 
@@ -18,6 +22,7 @@ interface Options {
 export async function showStatus({ url, json }: Options): Promise<void> {
   const status = await readSidecarStatus({ url, fetch, timeoutMs: TIMEOUT_MS }, answer);
   print(json === true ? JSON.stringify(status) : status.status);
+  if (json !== true && status.lease?.warning !== undefined) printNotice(`warning: ${status.lease.warning}`);
   if (!status.isReady) setExitCode(EXIT_FAILURE);
 }
 

@@ -25,6 +25,8 @@ export interface AccountOptions extends L1Options {
   readonly accountKeyFile?: string;
   readonly accountPasswordFile?: string;
   readonly wallet?: "browser";
+  /** Set by a command that has an account to use if the user names none. */
+  readonly defaultAccount?: BaseWallet;
   readonly stakeTable?: Hex;
   readonly yes?: boolean;
   readonly dryRun?: boolean;
@@ -73,8 +75,9 @@ export async function withAccount<T>(options: AccountOptions, work: (account: Ac
   });
 }
 
-function openKey({ accountKeyFile, accountPasswordFile }: AccountOptions): Promise<BaseWallet> {
+function openKey({ accountKeyFile, accountPasswordFile, defaultAccount }: AccountOptions): Promise<BaseWallet> {
   if (accountKeyFile === undefined) {
+    if (defaultAccount !== undefined) return Promise.resolve(defaultAccount);
     throw new OptionError("no account specified: add --wallet browser or --account-key-file");
   }
   return openWallet(accountKeyFile, accountPasswordFile);

@@ -16,14 +16,14 @@ import { NotMinedError, signed, submit, type Fee, type Waiting } from "./submiss
 const RECENT_BLOCKS = 300;
 const TRANSFER = id("Transfer(address,address,uint256)");
 
-/** The payment failed, and so did revoking the approval, so the stake table may still take tokens. */
+/** The payment failed, and so did revoking the approval, so the contract may still take tokens. */
 export class ApprovalLeftError extends Error {
   override readonly name = "ApprovalLeftError";
 }
 
-export function spendingOf({ client, book, address }: Account): Spending {
-  const { chainId, token, stakeTable } = book;
-  return { provider: client.provider, chainId, token, owner: address, spender: stakeTable };
+export function spendingOf({ client, book, address }: Account, spender: string = book.stakeTable): Spending {
+  const { chainId, token } = book;
+  return { provider: client.provider, chainId, token, owner: address, spender };
 }
 
 /**
@@ -66,14 +66,14 @@ export async function earlierPayment(
   return `you paid ${token.exact(amount)} ${time}, in transaction ${same.transactionHash}. This would be an additional payment`;
 }
 
-/** Approves exactly this amount for the stake table, pays, and revokes the approval if the payment fails. */
+/** Approves exactly this amount for the contract, pays, and revokes the approval if the payment fails. */
 export async function pay(
   account: Account,
   call: Call,
-  { amount, withPermit }: Payment,
+  { amount, spender, withPermit }: Payment,
   waiting: Waiting,
 ): Promise<TransactionReceipt> {
-  const spending = spendingOf(account);
+  const spending = spendingOf(account, spender);
   const permit = withPermit && (await permitFor(spending, amount));
   if (withPermit !== undefined && permit !== undefined) {
     const signing = account.signer.signTypedData(permit.domain, permit.types, permit.values);
@@ -93,7 +93,7 @@ export async function pay(
   } catch (error) {
     // If the approval is still pending or L1 is unreachable, assume that it takes effect.
     const left = mayBeMined(error) ? allowed : await allowanceOf(spending).catch(() => allowed);
-    if (left > 0n) await revoke(account, within(waiting, approvalGasOf), error);
+    if (left > 0n) await revoke(account, spending, within(waiting, approvalGasOf), error);
     throw error;
   }
 }
@@ -121,8 +121,7 @@ function takesTokens({ book }: Account, { logs }: TransactionReceipt): boolean {
 }
 
 /** This transaction is mined after any earlier one that is still pending. */
-async function revoke(account: Account, waiting: Waiting, cause: unknown): Promise<void> {
-  const spending = spendingOf(account);
+async function revoke(account: Account, spending: Spending, waiting: Waiting, cause: unknown): Promise<void> {
   printNotice(`${describeError(cause)}\nRevoking the approval…`);
   // An estimate would ignore a pending approval, and so miss the cost of clearing it.
   const call = { ...approvalOf(spending, 0n), ...(waiting.fee && { gasLimit: waiting.fee.gas }) };
@@ -131,7 +130,7 @@ async function revoke(account: Account, waiting: Waiting, cause: unknown): Promi
     await submit(account, call, { ...waiting, stop: new AbortController().signal });
   } catch (error) {
     throw new ApprovalLeftError(
-      `${describeError(cause)}. The stake table ${spending.spender} may still take your tokens, because revoking the approval also failed: ${describeError(error)}`,
+      `${describeError(cause)}. The ${spending.spender === account.book.stakeTable ? "stake table" : "contract"} ${spending.spender} may still take your tokens, because revoking the approval also failed: ${describeError(error)}`,
     );
   }
 }

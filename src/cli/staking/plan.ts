@@ -12,17 +12,23 @@ export interface Plan {
   /** The facts to show the user, as pairs of a short label and a sentence. */
   readonly terms: readonly (readonly [string, string])[];
   readonly call: Call;
-  /** Tokens that the stake table takes from the account. */
+  /** The contract that is called. The default is the stake table. */
+  readonly contract?: "Leases";
+  /** Tokens that the contract takes from the account. */
   readonly payment?: Payment;
   /** The phrase that the user must type to confirm an irreversible transaction. */
   readonly phrase?: string;
-  /** The stake table event that reports the result. */
+  /** Runs once the user has agreed, before anything is signed. */
+  readonly beforeSending?: () => Promise<void>;
+  /** The event that reports the result. */
   readonly event: string;
   readonly done: (event: EventValues) => Report | Promise<Report>;
 }
 
 export interface Payment {
   readonly amount: bigint;
+  /** The default is the stake table. A plan that names another one also looks for earlier payments itself. */
+  readonly spender?: string;
   /** The same call with a permit, if the contract supports it. */
   readonly withPermit?: (deadline: number, signature: Signature) => Promise<Call>;
 }

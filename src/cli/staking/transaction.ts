@@ -37,12 +37,13 @@ async function execute(account: Account, options: AccountOptions, plan: Plan): P
   }
   if (options.yes !== true) await confirm(plan.phrase);
   await requireUnchanged(account, checked);
+  await plan.beforeSending?.();
   account.explain?.(title, terms);
   const receipt = await untilStopped((stop) => {
     const waiting = { ...options, stop, fee: checked.fee };
     return payment === undefined ? submit(account, call, waiting) : pay(account, call, payment, waiting);
   });
-  const { text, value } = await plan.done(valuesOf(account, receipt, plan.event));
+  const { text, value } = await plan.done(valuesOf(account, receipt, plan));
   const { hash, blockNumber, fee } = receipt;
   return {
     text: `${text}\n(transaction ${hash})`,
@@ -107,12 +108,12 @@ async function check(account: Account, { call, payment }: Plan): Promise<Checked
   if (payment !== undefined) await requireTokens(account, call, payment);
   const gas = await (payment === undefined
     ? quoteCall(account, call)
-    : quotePayment(account, spendingOf(account), call, payment.amount));
+    : quotePayment(account, spendingOf(account, payment.spender), call, payment.amount));
   const [{ gasPrice, maxFeePerGas, maxPriorityFeePerGas }, wei, tokens, earlier] = await Promise.all([
     provider.getFeeData(),
     provider.getBalance(address),
     erc20.balanceOf(address),
-    payment === undefined ? undefined : earlierPayment(account, payment.amount),
+    payment === undefined || payment.spender !== undefined ? undefined : earlierPayment(account, payment.amount),
   ]);
   const priceMax = maxFeePerGas ?? gasPrice ?? 0n;
   const most = gas.most * priceMax;
@@ -154,9 +155,10 @@ async function requireUnchanged({ client, address }: Account, { sent, priceMax }
   }
 }
 
-function valuesOf({ book }: Account, { hash, logs }: TransactionReceipt, event: string): EventValues {
-  const abi = contractInterface("StakeTable");
-  const own = logs.filter(({ address }) => address.toLowerCase() === book.stakeTable);
+function valuesOf({ book }: Account, { hash, logs }: TransactionReceipt, { event, contract }: Plan): EventValues {
+  const abi = contractInterface(contract ?? "StakeTable");
+  const called = contract === undefined ? book.stakeTable : book.leases;
+  const own = logs.filter(({ address }) => address.toLowerCase() === called);
   const found = own.map((log) => abi.parseLog(log)).find((log) => log?.name === event);
   if (found === undefined || found === null) throw new TransactionError(`L1 transaction ${hash} did not emit ${event}`);
   return (name) => String(found.args.getValue(name));

@@ -40,7 +40,7 @@ export function genuineCode(): GenuineCode {
   };
 }
 
-function deployedCodeOf({ deployedBytecode: code, immutables }: Compiled): DeployedCode {
+export function deployedCodeOf({ deployedBytecode: code, immutables }: Compiled): DeployedCode {
   // Deployed code ends with the same metadata as creation code.
   return { ...creationCodeOf(code), length: dataLength(code), immutables };
 }

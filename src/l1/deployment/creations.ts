@@ -52,7 +52,7 @@ export async function findCreations(
 }
 
 /** About an hour. A deployment takes only minutes. */
-const DEPLOYMENT_BLOCKS_MAX = 300;
+export const DEPLOYMENT_BLOCKS_MAX = 300;
 
 /** Identifies a contract's creation code, excluding the constructor arguments and the metadata hash. */
 export interface CreationCode {

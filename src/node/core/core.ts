@@ -2,6 +2,7 @@ import type { NodeStatus } from "../../protocol/api/health.ts";
 import type { PendingResume, ResumeRefusal, ResumeRequest } from "../../protocol/api/resume.ts";
 import type { SubmitOutcome } from "../../protocol/api/submission.ts";
 import type { Committee } from "../../protocol/Committee.ts";
+import { honoured } from "../../protocol/Lease.ts";
 import type { CommitteeId, Height } from "../../protocol/scalars.ts";
 import type { Transaction } from "../../protocol/Transaction.ts";
 import type { ChainStore } from "../chain/chainStore.ts";
@@ -18,16 +19,18 @@ import { watchForStall } from "./stallWatch.ts";
 /** The node's logic, independent of files, sockets and keys. It stores the chain, votes, and serves other nodes. */
 export class Core {
   readonly #ports: CorePorts;
+  readonly #config: CoreOptions["config"];
   readonly #parts: CoreParts;
   #loop: Promise<void> = Promise.resolve();
 
   /** Opens the store, and rejects if it is corrupt. The core does nothing until `start`. */
   static async open(ports: CorePorts, options: CoreOptions): Promise<Core> {
-    return new Core(ports, await assemble(ports, options));
+    return new Core(ports, options, await assemble(ports, options));
   }
 
-  private constructor(ports: CorePorts, parts: CoreParts) {
+  private constructor(ports: CorePorts, { config }: CoreOptions, parts: CoreParts) {
     this.#ports = ports;
+    this.#config = config;
     this.#parts = parts;
     parts.supervisor.signal.addEventListener("abort", () => this.#close(), { once: true });
   }
@@ -58,7 +61,7 @@ export class Core {
     const { l1, keys } = this.#ports;
     const { supervisor, permission, peers, stages, engine } = this.#parts;
     const readL1 = (): void => {
-      engine.pool.leases.replace(l1.leases());
+      engine.pool.leases.replace(honoured(l1.leases(), this.#config));
       permission.storeLightClient();
     };
     const reconsider = (): void => {
@@ -138,6 +141,11 @@ export class Core {
 
   sizes(): Readonly<Record<string, number>> {
     return this.#parts.reports.sizes();
+  }
+
+  /** The bytes in final blocks that this node has charged to leases since it started. */
+  leaseChargedBytes(): number {
+    return this.#parts.engine.pool.leases.chargedBytes;
   }
 
   finalBlocks(from: Height): Promise<FinalBlocks> {

@@ -51,9 +51,15 @@ export class LeaseBook {
   #filledMs = 0;
   /** The header time of the newest final block. */
   #newestMs: bigint | undefined;
+  #chargedBytes = 0;
 
   constructor(genesis: Hash) {
     this.#genesis = genesis;
+  }
+
+  /** The total length of the envelopes that `finalized` has charged. */
+  get chargedBytes(): number {
+    return this.#chargedBytes;
   }
 
   /** Updates the leases from L1. A new one starts with a full bucket. */
@@ -141,6 +147,7 @@ export class LeaseBook {
       if (rest < 0) checked.add(lease);
       if (rest < 0 && !this.#isSigned(account, transaction, data, use)) continue;
       account.bucket.take(transaction.envelope.length, this.#filledMs);
+      this.#chargedBytes += transaction.envelope.length;
       charged.push(transaction);
     }
     return charged;

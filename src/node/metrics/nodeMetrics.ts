@@ -1,4 +1,4 @@
-import { Gauge, type Registry } from "@prometheus-io/client";
+import { Counter, Gauge, type Registry } from "@prometheus-io/client";
 
 import type { Clock } from "../../base/runtime/clock.ts";
 import { measureProcess } from "../../base/runtime/processMetrics.ts";
@@ -8,7 +8,7 @@ import type { Core } from "../core/core.ts";
 import { NODE_PROBLEMS } from "../health/problems.ts";
 
 export interface NodeMetricsPorts {
-  readonly core: Pick<Core, "status" | "sizes">;
+  readonly core: Pick<Core, "status" | "sizes" | "leaseChargedBytes">;
   readonly l1: Pick<L1Follower, "finalized" | "reachable" | "lightClient" | "endpoints">;
   readonly health: () => Health;
   readonly clock: Clock;
@@ -37,6 +37,15 @@ export function registerNodeMetrics(registry: Registry, ports: NodeMetricsPorts)
     return reading;
   };
   for (const gauge of Object.values(gauges)) Object.assign(gauge, { collect });
+  const charged: Counter = new Counter({
+    name: "crema_lease_charged_bytes_total",
+    help: "Bytes in final blocks that were charged to a lease.",
+    registers: [registry],
+    collect: () => {
+      charged.reset();
+      charged.inc(ports.core.leaseChargedBytes());
+    },
+  });
 }
 
 function createGauges(registry: Registry) {

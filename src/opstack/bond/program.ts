@@ -20,7 +20,7 @@ import * as Statement from "../../protocol/rollup/Statement.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
 import { clientFromNetworkFile, readNetworkFile } from "../../sdk/networkFile.ts";
 import { READING_CREMA } from "../../sdk/service/cremaProblems.ts";
-import { readLeases } from "../../sdk/service/leaseFile.ts";
+import { LeaseWatch } from "../../sdk/service/leaseWatch.ts";
 import { addHealthRoutes } from "../healthRoutes.ts";
 import { hex } from "../payload.ts";
 import { Backlog } from "./backlog.ts";
@@ -49,7 +49,7 @@ export async function runBondSigner(
   const clock = systemClock;
   const problems = new Problems(logger, clock);
   const metrics = createMetrics();
-  const leasesFor = readLeases(config, logger);
+  const lease = new LeaseWatch(config, logger, clock);
   const network = readNetworkFile(config.network);
   const [l1, l2] = [createRpc({ url: config.l1Url }), createRpc({ url: config.l2Url })];
   let running: { readonly signer: BondSigner; readonly record: SigningRecord } | undefined;
@@ -93,7 +93,7 @@ export async function runBondSigner(
     record = await openRecord(config, { address: key.address, namespace });
     const client = await clientFromNetworkFile(config.network, {
       bls: await createNativeBls(),
-      leases: leasesFor(namespace),
+      ...lease.clientOptions(namespace, signal),
       onPoll: (failure) => {
         problems.note(READING_CREMA, failure);
       },

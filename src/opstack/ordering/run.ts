@@ -15,7 +15,7 @@ import { withoutRepeats } from "../../base/runtime/withoutRepeats.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
 import { clientFromNetworkFile } from "../../sdk/networkFile.ts";
 import { READING_CREMA } from "../../sdk/service/cremaProblems.ts";
-import { readLeases } from "../../sdk/service/leaseFile.ts";
+import { LeaseWatch } from "../../sdk/service/leaseWatch.ts";
 import { addHealthRoutes } from "../healthRoutes.ts";
 import { publicHealth } from "../proxy/health.ts";
 import { createProxyServer, PUBLIC_LIMITS } from "../proxy/server.ts";
@@ -27,12 +27,22 @@ import { PENDING_POLL_MS, UserGateway } from "./userGateway.ts";
 const GETH = "the execution client (gethUrl)";
 
 /** Accepts user transactions until the signal aborts. On a sequencer, it also builds blocks from them. */
-export async function runOrdering(config: OrderingConfig, log: Logger, signal: AbortSignal): Promise<void> {
+export async function runOrdering(config: OrderingConfig, log: Logger, stop: AbortSignal): Promise<void> {
+  const ended = new AbortController();
+  try {
+    await serve(config, log, AbortSignal.any([stop, ended.signal]));
+  } finally {
+    // After a failure, the lease's watch would keep the process alive.
+    ended.abort();
+  }
+}
+
+async function serve(config: OrderingConfig, log: Logger, signal: AbortSignal): Promise<void> {
   const { engineUrl, engineJwtFile, host, port } = config;
   const clock = systemClock;
   const logger = withoutRepeats(log, clock);
   const problems = new Problems(log, clock);
-  const leasesFor = readLeases(config, logger);
+  const lease = new LeaseWatch(config, logger, clock);
   const jwtSecret = engineJwtFile === null ? undefined : readEngineSecret(engineJwtFile);
   const geth = createRpc({ url: config.gethUrl });
   const chainId = await untilAnswered({ problems, clock, signal }, GETH, () =>
@@ -42,7 +52,7 @@ export async function runOrdering(config: OrderingConfig, log: Logger, signal: A
   const namespace = NamespaceId(chainId);
   const client = await clientFromNetworkFile(config.network, {
     bls: await createNativeBls(),
-    leases: leasesFor(namespace),
+    ...lease.clientOptions(namespace, signal),
     onPoll: (failure) => {
       problems.note(READING_CREMA, failure);
     },

@@ -39,6 +39,7 @@ export function createMetrics() {
     halted: gauge("halted", "1 while the sidecar is halted because a confirmed block is invalid"),
     isChecker: gauge("checker", "1 if this sidecar's key is in the settings"),
     payloadBytes: gauge("payload_bytes", "Packed bytes of the newest confirmed block"),
+    leaseEnd: gauge("lease_end_timestamp_seconds", "When the lease and its renewals end; 0 if none is known"),
     ignored: counter("entries_ignored_total", "Namespace transactions that were ignored", ["reason"]),
     takeovers: counter("takeovers_total", "Confirmed blocks whose sequencer differs from the previous block's"),
     restarts: counter("sequencer_restarts_total", "Restarts of a stalled sequencer"),

@@ -14,8 +14,8 @@ import { withoutRepeats } from "../../base/runtime/withoutRepeats.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
 import { clientFromNetworkFile, readNetworkFile } from "../../sdk/networkFile.ts";
 import { READING_CREMA } from "../../sdk/service/cremaProblems.ts";
-import { readLeases } from "../../sdk/service/leaseFile.ts";
-import { submitterOf, type ClientLease } from "../../sdk/transactions/lease.ts";
+import { LeaseWatch } from "../../sdk/service/leaseWatch.ts";
+import { submitterOf } from "../../sdk/transactions/lease.ts";
 import { Checkpoints } from "../chain/checkpoint.ts";
 import type { Chain } from "../chain/confirmedChain.ts";
 import { createBlockCheck, type BlockCheckOptions } from "../checks/createBlockCheck.ts";
@@ -54,10 +54,10 @@ export class Resources {
   readonly problems: Problems;
   readonly key: CheckerKey | undefined;
   readonly opNode: OpNode;
+  readonly lease: LeaseWatch;
   readonly #nodeRpc: RpcClient;
   readonly #engine: RpcClient;
   readonly #l1: RpcClient;
-  readonly #leasesFor: (namespace: NamespaceId) => readonly ClientLease[];
   readonly #genesis: Hash;
   readonly #bls: Bls;
 
@@ -65,7 +65,7 @@ export class Resources {
     const logger = withoutRepeats(log, clock);
     const seed = config.keyFile === null ? undefined : readKey(config.keyFile, "keyFile", logger);
     const jwtSecret = readEngineSecret(config.engineJwtFile);
-    this.#leasesFor = readLeases(config, logger);
+    this.lease = new LeaseWatch(config, logger, clock);
     this.#genesis = readNetworkFile(config.network).genesisHash;
     this.#nodeRpc = createRpc({ url: config.opNodeUrl });
     this.#engine = createRpc({ url: config.engineUrl, headers: engineHeaders(jwtSecret, clock) });
@@ -103,13 +103,13 @@ export class Resources {
   }
 
   /** The caller has to close `orderReader`. */
-  async openChain({ chainId, blockTimeMs, answer: rollup }: Rollup): Promise<ChainPorts> {
+  async openChain({ chainId, blockTimeMs, answer: rollup }: Rollup, signal: AbortSignal): Promise<ChainPorts> {
     const { config, problems, clock, logger } = this;
     const engine = this.#engine;
     const namespace = NamespaceId(BigInt(chainId));
     const client = await clientFromNetworkFile(config.network, {
       bls: this.#bls,
-      leases: this.#leasesFor(namespace),
+      ...this.lease.clientOptions(namespace, signal),
       onPoll: (failure) => problems.note(READING_CREMA, failure),
     });
     const overlook = config.l1Check === "warn" ? warningInstead(logger) : undefined;

@@ -98,7 +98,7 @@ export class Sidecar {
       rollup: await resources.readRollup(signal),
       at: await opNode.status(signal),
     }));
-    const { orderReader, ...chainPorts } = await this.#track(STARTING, () => resources.openChain(rollup));
+    const { orderReader, ...chainPorts } = await this.#track(STARTING, () => resources.openChain(rollup, signal));
     const ports: SessionPorts = {
       ...chainPorts,
       key,

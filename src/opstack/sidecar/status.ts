@@ -32,12 +32,20 @@ export class Status {
   /** Returns the status document, and updates the gauges. */
   report(): Readonly<Record<string, unknown>> {
     const head = this.#sidecar.session?.confirmed.head;
+    const { tracker } = this.#resources.lease;
+    const endsAtMs = tracker?.endsAtMs();
     this.#measure();
     return {
       status: this.#describe(),
       head: head && { number: String(head.number), hash: head.hash },
       isReady: this.isReady(),
       problems: this.#problems(),
+      // A chain keeps running without a lease, so its end is not a problem that makes the sidecar unready.
+      lease: tracker && {
+        id: String(tracker.current().id),
+        endsAt: endsAtMs === undefined ? null : new Date(endsAtMs).toISOString(),
+        warning: tracker.ending()?.message ?? (tracker.failure && `cannot look up the lease: ${tracker.failure}`),
+      },
     };
   }
 
@@ -50,7 +58,7 @@ export class Status {
   }
 
   #measure(): void {
-    const { metrics } = this.#resources;
+    const { metrics, lease } = this.#resources;
     const { session } = this.#sidecar;
     const node = session?.feeder.status;
     if (node !== undefined) {
@@ -58,6 +66,7 @@ export class Status {
       metrics.safeHead.set(Number(node.safe.number));
       metrics.safeTimestamp.set(Number(node.safe.timestamp));
     }
+    metrics.leaseEnd.set((lease.tracker?.endsAtMs() ?? 0) / 1_000);
     metrics.strayHead.set(session?.feeder.hasUnconfirmedHead === true ? 1 : 0);
     metrics.forkDiffers.set(session?.forkDifference === undefined ? 0 : 1);
   }

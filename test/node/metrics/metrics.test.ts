@@ -159,6 +159,7 @@ describe("node state metrics", () => {
           peers: 3,
           mempool: { transactions: 2, bytes: 100 },
         }),
+        leaseChargedBytes: () => 0,
         sizes: () => ({ views: 4 }),
       },
       health: () => ({
