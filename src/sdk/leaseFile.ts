@@ -43,6 +43,7 @@ export type LeaseFile = Readonly<z.output<typeof schema>>;
 
 /** Reads a file from `crema lease buy`, for a client's `leases`. Throws if others can read it, as it contains a key. */
 export function readLeaseFile(path: string): ClientLease {
+  if (typeof path !== "string") throw new TypeError("path must be the name of a lease file");
   return clientLeaseOf(openLeaseFile(path), path);
 }
 

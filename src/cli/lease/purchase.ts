@@ -115,7 +115,7 @@ function openUnused(path: string, namespace: NamespaceId): LeaseRecord {
     throw refusal(`it has an unfinished purchase for namespace ${String(record.file.namespace)}, so finish that, or `);
   }
   try {
-    accessSync(dirname(path), constants.W_OK);
+    accessSync(dirname(record.path), constants.W_OK);
   } catch (error) {
     throw new OptionError(`cannot write ${path}: ${messageOf(error)}`);
   }

@@ -1,6 +1,7 @@
 import { lstatSync } from "node:fs";
 
 import { toHex } from "../../base/codec/hex.ts";
+import { expandHome } from "../../base/config/paths.ts";
 import { OptionError } from "../../base/program/options.ts";
 import { codeOf, isPathError, messageOf } from "../../base/runtime/errors.ts";
 import { writeFileDurably } from "../../base/storage/durableFile.ts";
@@ -21,8 +22,8 @@ export class LeaseRecord {
   #file: LeaseFile | undefined;
 
   constructor(path: string) {
-    this.path = path;
-    this.#file = lstatSync(path, { throwIfNoEntry: false }) && openLeaseFile(path);
+    this.path = expandHome(path);
+    this.#file = lstatSync(this.path, { throwIfNoEntry: false }) && openLeaseFile(this.path);
   }
 
   /** Undefined until the file exists. */

@@ -161,6 +161,7 @@ const clientFields = record<CheckedOptions>({
   network,
   committees: committeeSource,
   leases: optional(list(lease)),
+  onLeaseEnding: optional(callback()),
   submitTo: optional(submitTo),
   fetch: optional(callback()),
   openStream: (value, name) => (value === null ? null : optional(callback<OpenStream>())(value, name)),
