@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 import { parseEther, type Signer } from "ethers";
 
 import { fromHex, toHex } from "../src/base/codec/hex.ts";
+import { warnOfInput } from "../src/base/config/warnings.ts";
 import { setExitCode } from "../src/base/program/exit.ts";
 import { busy, print } from "../src/base/program/terminal.ts";
 import { EXIT_FAILURE } from "../src/base/runtime/exitCode.ts";
@@ -11,12 +12,12 @@ import { writeFileDurably } from "../src/base/storage/durableFile.ts";
 import { connectTo, mined, openWallet } from "../src/l1/account.ts";
 import { developmentTokenAt } from "../src/l1/contracts.ts";
 import { readAddressBook, readRemoteBook } from "../src/l1/deployment/addressBook.ts";
-import { readClusterFile } from "../src/l1/deployment/clusterFile.ts";
+import { inspectClusterFile } from "../src/l1/deployment/clusterFile.ts";
 import type { L1Client } from "../src/l1/rpc/l1Client.ts";
 import { checkNetwork, checkRemote, type Finding } from "./check.ts";
 import { constructions, remoteConstructions, type Settings } from "./constructions.ts";
 import { deployNetwork, deployRemote, DeploymentError } from "./deployment.ts";
-import { readParameters } from "./parameters.ts";
+import { inspectParameters } from "./parameters.ts";
 import { writeSources } from "./sources.ts";
 
 interface Options {
@@ -45,8 +46,8 @@ interface MintOptions extends DeployOptions {
 }
 
 export async function deploy(options: DeployOptions): Promise<void> {
-  const settings = readSettings(options);
   const planFile = planOf(options.addressBook, "--address-book");
+  const settings = readSettings(options, { isNewNetwork: !existsSync(planFile) });
   await withL1(options, settings, async (client) => {
     const book = await deployNetwork(client, await openSigner(client, options), settings, planFile, print);
     finish(options.addressBook, book, await checkNetwork(client.provider, book, settings));
@@ -151,8 +152,16 @@ function report(findings: readonly Finding[]): void {
   }
 }
 
-function readSettings({ parameters, cluster }: Options): Settings {
-  return { parameters: readParameters(parameters), cluster: readClusterFile(cluster) };
+/** Nothing can be changed after deployment, so a doubtful value is refused before it, and only reported afterwards. */
+function readSettings(options: Options, { isNewNetwork } = { isNewNetwork: false }): Settings {
+  const [first, second] = [inspectParameters(options.parameters), inspectClusterFile(options.cluster)];
+  const doubts = [...first.doubts, ...second.doubts];
+  if (isNewNetwork && doubts.length > 0) {
+    const list = doubts.map((doubt) => `\n  - ${doubt}`).join("");
+    throw new DeploymentError(`nothing was deployed, because these values could never be corrected:${list}`);
+  }
+  for (const doubt of doubts) warnOfInput(`${doubt}. The network was deployed with the value as read.`);
+  return { parameters: first.parameters, cluster: second.cluster };
 }
 
 function withL1({ l1Url }: L1Options, { cluster }: Settings, work: (client: L1Client) => Promise<void>): Promise<void> {

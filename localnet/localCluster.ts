@@ -2,7 +2,7 @@ import { fileURLToPath } from "node:url";
 
 import * as z from "zod";
 
-import { parseConfigFile } from "../src/base/config/configTable.ts";
+import { readYamlFile } from "../src/base/config/yamlDocument.ts";
 import * as ClusterConfig from "../src/protocol/ClusterConfig.ts";
 
 /** The epoch length for runs with `--blocks`. It is short so that the committee changes within a few blocks. */
@@ -27,7 +27,7 @@ export function localClusterConfig(
   changes: Partial<ClusterConfig.ClusterConfig> = {},
 ): ClusterConfig.ClusterConfig {
   return ClusterConfig.parse({
-    ...z.looseObject({}).parse(parseConfigFile(SHIPPED)),
+    ...z.looseObject({}).parse(readYamlFile(SHIPPED)),
     name: CLUSTER_NAME,
     l1ChainId: L1_CHAIN_ID,
     genesisTimeMs,

@@ -1,4 +1,3 @@
-import { hexPattern } from "../src/base/codec/schemas.ts";
 import {
   FieldError,
   readConfig,
@@ -8,6 +7,7 @@ import {
   type Values,
 } from "../src/base/config/configTable.ts";
 import {
+  address,
   flag,
   httpUrl,
   httpUrls,
@@ -18,6 +18,8 @@ import {
   text,
   webSocketUrls,
 } from "../src/base/config/fieldParsers.ts";
+import { lowerScheme } from "../src/base/config/spelling.ts";
+import { warnOfInput } from "../src/base/config/warnings.ts";
 import { L1_SNAPSHOT_FIELD } from "../src/base/program/sharedSettings.ts";
 import { ENDPOINTS_MAX } from "../src/l1/rpc/endpoints.ts";
 import type { FinalityRule } from "../src/l1/rpc/l1Client.ts";
@@ -31,21 +33,20 @@ function gwei(value: string): bigint {
   return BigInt(whole) * GWEI + BigInt(fraction.padEnd(9, "0"));
 }
 
-function address(value: string): `0x${string}` {
-  if (!hexPattern({ bytes: 20 }).test(value)) throw new FieldError("expected a 20-byte 0x address");
-  return `0x${value.slice(2).toLowerCase()}`;
-}
-
 function finality(value: string): FinalityRule {
-  if (value === "tag") return { kind: "tag" };
+  if (value.toLowerCase() === "tag") return { kind: "tag" };
   const blocks = Number(value);
   if (!Number.isInteger(blocks) || blocks < 0 || blocks > 10_000) {
     throw new FieldError("expected `tag`, or a depth in blocks for a development chain");
   }
+  if (!/^\d+$/.test(value)) {
+    warnOfInput(`l1Finality is "${value}", which is read as ${String(blocks)} blocks: write \`tag\` or plain digits`);
+  }
   return { kind: "depth", blocks };
 }
 
-function redisUrl(value: string): string {
+function redisUrl(written: string): string {
+  const value = lowerScheme(written);
   if (/^rediss?:\/\//.test(value) && URL.canParse(value)) return value;
   if (parseSentinelUrl(value) !== undefined) return value;
   throw new FieldError(
@@ -58,7 +59,7 @@ const milliseconds = integer(10, 10_000_000);
 
 /** Settings of a light client on another chain. */
 const REMOTE_TABLE = {
-  addressBook: { description: "JSON file written by `crema deploy remote`", parse: text() },
+  addressBook: { description: "JSON file written by `crema deploy remote`", parse: text(), isPath: true },
   urls: { description: "JSON-RPC URLs of that chain", parse: httpUrls(ENDPOINTS_MAX) },
   web3signerUrl: {
     description: "remote signer for that chain, with the same key; Web3Signer signs only for its own --chain-id",
@@ -116,6 +117,7 @@ export const TABLE = {
     env: "CREMA_ADDRESS_BOOK",
     description: "JSON file with the contract addresses",
     parse: text(),
+    isPath: true,
   },
   nodeUrls: {
     env: "CREMA_NODE_URLS",
@@ -146,24 +148,28 @@ export const TABLE = {
     env: "CREMA_DATA_DIR",
     description: "folder for the outbox, and for the queue without REDIS_URL",
     parse: text(),
+    isPath: true,
     default: "data/relayer",
   },
   keyFile: {
     env: "CREMA_RELAYER_KEY_FILE",
     description: "file with the private key in hexadecimal, mode 0600",
     parse: optional(text()),
+    isPath: true,
     default: "",
   },
   keystore: {
     env: "CREMA_RELAYER_KEYSTORE",
     description: "encrypted JSON keystore",
     parse: optional(text()),
+    isPath: true,
     default: "",
   },
   keystorePasswordFile: {
     env: "CREMA_RELAYER_KEYSTORE_PASSWORD_FILE",
     description: "file with the keystore's password, mode 0600",
     parse: optional(text()),
+    isPath: true,
     default: "",
   },
   key: {
@@ -316,6 +322,7 @@ export const TABLE = {
     env: "CREMA_ADMIN_TOKEN_FILE",
     description: "file with the admin token; by default in dataDir",
     parse: optional(text()),
+    isPath: true,
     default: "",
   },
   dashboard: {
@@ -328,6 +335,7 @@ export const TABLE = {
     env: "CREMA_DASHBOARD_PASSWORD_FILE",
     description: "file with the dashboard's password, mode 0600; by default, the password is the admin token",
     parse: optional(text()),
+    isPath: true,
     default: "",
   },
   logLevel: {

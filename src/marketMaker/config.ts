@@ -1,7 +1,5 @@
 import { parseUnits } from "ethers/utils";
 
-import type { Hex } from "../base/codec/hex.ts";
-import { hexPattern } from "../base/codec/schemas.ts";
 import {
   FieldError,
   readConfig,
@@ -12,7 +10,7 @@ import {
   type Table,
   type Values,
 } from "../base/config/configTable.ts";
-import { httpUrl, integer, list, optional, port, text } from "../base/config/fieldParsers.ts";
+import { address, httpUrl, integer, list, optional, port, text } from "../base/config/fieldParsers.ts";
 import { LEASE_RELATION, SHARED_FIELDS } from "../base/program/sharedSettings.ts";
 
 const CHAINS_MAX = 16;
@@ -20,11 +18,6 @@ const PAIRS_MAX = 256;
 const TAKERS_MAX = 1_000;
 /** The number of decimal places in a price. */
 export const PRICE_DECIMALS = 18;
-
-const address = (value: string): Hex => {
-  if (!hexPattern({ bytes: 20 }).test(value)) throw new FieldError("expected 0x and 40 hexadecimal digits");
-  return `0x${value.slice(2).toLowerCase()}`;
-};
 
 /** Parses a decimal number into units of 10^-18. */
 export const decimal = (value: string): bigint => {
@@ -67,17 +60,20 @@ export const MARKET_MAKER_FIELDS = {
     env: "CREMA_MARKET_MAKER_KEY_FILE",
     description: "key of the account that holds the tokens: private key or encrypted JSON keystore; chmod 600",
     parse: text(),
+    isPath: true,
   },
   passwordFile: {
     env: "CREMA_MARKET_MAKER_PASSWORD_FILE",
     description: "password of an encrypted keystore; chmod 600",
     parse: optional(text()),
+    isPath: true,
     default: "",
   },
   dataDir: {
     env: "CREMA_MARKET_MAKER_DATA_DIR",
     description: "directory that stores open swaps and their secrets; never restore it from a backup",
     parse: text(),
+    isPath: true,
   },
   chains: {
     env: "CREMA_MARKET_MAKER_CHAINS",
@@ -94,6 +90,7 @@ export const MARKET_MAKER_FIELDS = {
     env: "CREMA_MARKET_MAKER_PRICE_FEED",
     description: 'file or URL with {"time": "2026-01-31T12:00:00Z", "prices": {"<pair>": "1800.25"}}',
     parse: optional(text()),
+    isPath: true,
     default: "",
   },
   priceAgeMaxMs: {

@@ -2,6 +2,7 @@ import { readFile } from "node:fs/promises";
 
 import * as z from "zod";
 
+import { decodeText } from "../base/codec/text.ts";
 import { sendRequest } from "../base/http/request.ts";
 import type { Problems } from "../base/program/problems.ts";
 import { sleep, type Clock } from "../base/runtime/clock.ts";
@@ -86,7 +87,7 @@ export class PriceFeed {
 }
 
 async function readSource(source: string, clock: Clock, signal: AbortSignal): Promise<string> {
-  if (!/^https?:\/\//.test(source)) return readFile(source, "utf8");
+  if (!/^https?:\/\//i.test(source)) return decodeText(await readFile(source));
   const response = await sendRequest({
     url: source,
     timeoutMs: TIMEOUT_MS,

@@ -34,7 +34,7 @@ const l1FinalitySchema = z.discriminatedUnion("mode", [
 export const EPOCH_LENGTH_MAX = 10_000;
 
 /** The settings that all nodes of a network share. Their hash is in genesis. */
-const schema = z.strictObject({
+export const schema = z.strictObject({
   /** A human-readable name. */
   name: z.string().min(1).max(64),
   /** The chain id of the L1 with the contracts. */

@@ -6,7 +6,7 @@ import { describe, expect, it } from "vitest";
 import { z } from "zod";
 
 import { EPOCH_BLOCKS, localClusterConfig } from "../../localnet/localCluster.ts";
-import { parseConfigFile } from "../../src/base/config/configTable.ts";
+import { readYamlFile } from "../../src/base/config/yamlDocument.ts";
 import { submit } from "../../src/node/core/submissions.ts";
 import { BlockBudget } from "../../src/node/engine/blockBudget.ts";
 import { limitsFor } from "../../src/node/engine/blockSpace.ts";
@@ -23,7 +23,7 @@ import { peerOf } from "../node/engine/support/fourMembers.ts";
 import { manualClock } from "../support/manualClock.ts";
 
 const inDeploy = (path: string): string => fileURLToPath(new URL(`../../deploy/${path}`, import.meta.url));
-const template = z.looseObject({}).parse(parseConfigFile(inDeploy("cluster.yaml")));
+const template = z.looseObject({}).parse(readYamlFile(inDeploy("cluster.yaml")));
 const config = ClusterConfig.parse({ ...template, genesisTimeMs: 1_800_000_000_000 });
 const { limits } = config;
 const TRANSACTION_BYTES = 2 * 1024 * 1024;

@@ -37,6 +37,7 @@ function encodingOf(bytes: Uint8Array): Encoding {
   if (startsWith(0xfe, 0xff)) return "utf-16be";
   if (startsWith(0xef, 0xbb, 0xbf)) return "utf-8";
   // UTF-8 text has no zero bytes. In UTF-16, every ASCII character has one, and always on the same side.
+  if (!bytes.includes(0)) return "utf-8";
   const zerosAt = (side: number): number => bytes.filter((byte, index) => byte === 0 && index % 2 === side).length;
   const [even, odd] = [zerosAt(0), zerosAt(1)];
   const hasFewZeros = Math.max(even, odd) * 4 < bytes.length && !hasWideLineEnd(bytes);

@@ -1,10 +1,10 @@
-import { readFileSync } from "node:fs";
-
-import { parse as parseYaml, type ParseOptions, type SchemaOptions } from "yaml";
-
 import { assert } from "../runtime/assert.ts";
 import { ConfigError } from "../runtime/configError.ts";
-import { isPathError, messageOf } from "../runtime/errors.ts";
+import { tidyVariable, variableIn, type Environment } from "./environment.ts";
+import { choosePath, expandHome } from "./paths.ts";
+import { isRecordList, isTextList, readSettingsFile, type FileSettings, type Given } from "./settingsFile.ts";
+import { matchCase, suggestion } from "./spelling.ts";
+import { warnOfInput, type Warn } from "./warnings.ts";
 
 /** A setting of a program. */
 export interface Field<T> {
@@ -18,6 +18,10 @@ export interface Field<T> {
   readonly default?: string;
   /** Secrets are never printed. */
   readonly secret?: boolean;
+  /** The value may name a file or a directory, so a leading `~` means the home directory. */
+  readonly isPath?: boolean;
+  /** Quotes around the variable's value are part of it, as in a shell command. */
+  readonly keepsQuotes?: boolean;
 }
 
 export type Table = Readonly<Record<string, Field<unknown>>>;
@@ -44,17 +48,14 @@ export { ConfigError };
 export interface Sources {
   /** Command-line flags, keyed by setting name. */
   readonly flags: Readonly<Record<string, string | undefined>>;
-  readonly env: Readonly<Record<string, string | undefined>>;
-  /** The path of a YAML or JSON file. */
+  readonly env: Environment;
+  /** The path of a YAML, JSON or environment file. */
   readonly file?: string;
+  /** By default, warnings go to standard error. */
+  readonly warn?: Warn;
 }
 
-export const CONFIG_FILE_BYTES_MAX = 256 * 1024;
-
-interface Given {
-  readonly text: string;
-  readonly origin: string;
-}
+const NO_FILE: FileSettings = { values: new Map(), problems: [] };
 
 /**
  * Reads each setting from its flag, its environment variable, the file or its default, in that order of precedence.
@@ -65,16 +66,18 @@ export function readConfig<T extends Table>(
   relations: readonly Relation<Values<T>>[],
   from: Sources,
 ): Values<T> {
-  const problems: string[] = [];
-  const file = from.file === undefined ? {} : readFileValues(from.file, table, problems);
+  const { warn = warnOfInput } = from;
+  const file = from.file === undefined ? NO_FILE : readSettingsFile(from.file, table, warn);
+  const problems = [...file.problems];
   const entries = Object.entries(table).map(([name, field]) => {
     const given = find(name, field, from, file);
+    if (given === null) return [name, undefined] as const;
     if (given === undefined) {
       problems.push(`${name} is missing: set --${flagName(name)}, ${field.env} or \`${name}\` in the file`);
       return [name, undefined] as const;
     }
     try {
-      return [name, field.parse(given.text)] as const;
+      return [name, valueOf(name, field, given, warn)] as const;
     } catch (error) {
       if (!(error instanceof FieldError)) throw error;
       const shown = field.secret === true ? "(hidden)" : JSON.stringify(given.text.slice(0, 100));
@@ -90,71 +93,31 @@ export function readConfig<T extends Table>(
   return values;
 }
 
-function find(
-  name: string,
-  field: Field<unknown>,
-  from: Sources,
-  file: Readonly<Record<string, Given>>,
-): Given | undefined {
+/** Returns null if the file's value has been reported as a problem. */
+function find(name: string, field: Field<unknown>, from: Sources, file: FileSettings): Given | null | undefined {
   const flag = from.flags[name];
-  if (flag !== undefined) return { text: flag, origin: `--${flagName(name)}` };
-  const env = from.env[field.env];
-  if (env !== undefined && env !== "") return { text: env, origin: field.env };
-  return file[name] ?? (field.default === undefined ? undefined : { text: field.default, origin: "default" });
+  // A script with Windows line ends leaves a CR in its last argument.
+  if (flag !== undefined) return { text: flag.replace(/\r+$/, ""), written: flag, origin: `--${flagName(name)}` };
+  const env = variableIn(from.env, field.env);
+  if (env !== undefined) {
+    return { text: field.keepsQuotes === true ? env.trim() : tidyVariable(env), written: env, origin: field.env };
+  }
+  if (file.values.has(name)) return file.values.get(name);
+  return field.default === undefined ? undefined : { text: field.default, origin: "default" };
+}
+
+/** Throws `FieldError`, or `ConfigError` for a path that is ambiguous. */
+function valueOf(name: string, field: Field<unknown>, { text, written, origin }: Given, warn: Warn): unknown {
+  const value = field.parse(field.isPath === true && text !== "" ? choosePath(written ?? text, text, warn) : text);
+  if (/^0\d+$/.test(text) && (typeof value === "number" || typeof value === "bigint")) {
+    warn(`${name} (${origin}) is ${text}, which is read as decimal: remove the leading zero, which can mean octal`);
+  }
+  return value;
 }
 
 /** Every value comes from its field's parser, so it is enough to check that none is missing. */
 function isComplete<T extends RecordTable>(table: T, values: object): values is Values<T> {
   return Object.keys(table).every((name) => name in values);
-}
-
-function readFileValues(path: string, table: Table, problems: string[]): Record<string, Given> {
-  const parsed = parseSettings(path);
-  const out: Record<string, Given> = {};
-  for (const [name, value] of Object.entries(parsed)) {
-    if (!(name in table)) problems.push(`${name} (${path}) is not a setting; \`run --help\` lists them`);
-    else if (typeof value === "string") out[name] = { text: value, origin: path };
-    else if (isTextList(value)) out[name] = { text: value.join(","), origin: path };
-    else if (isRecordList(value)) out[name] = { text: JSON.stringify(value), origin: path };
-    else problems.push(`${name} (${path}) must be a string, a number, a boolean or a list of those`);
-  }
-  return out;
-}
-
-/** Parses a YAML or JSON file. Throws `ConfigError`. */
-export function parseConfigFile(path: string, options: ParseOptions & SchemaOptions = {}): unknown {
-  let text: string;
-  try {
-    text = readFileSync(path, "utf8");
-  } catch (error) {
-    const problem = `the file ${path} cannot be read: ${messageOf(error)}`;
-    throw isPathError(error) ? new ConfigError([problem]) : new Error(problem, { cause: error });
-  }
-  if (text.length > CONFIG_FILE_BYTES_MAX) {
-    throw new ConfigError([`the file ${path} is longer than ${String(CONFIG_FILE_BYTES_MAX)} bytes`]);
-  }
-  try {
-    return parseYaml(text, options);
-  } catch (error) {
-    throw new ConfigError([`the file ${path} is neither YAML nor JSON: ${messageOf(error).split("\n")[0] ?? ""}`]);
-  }
-}
-
-function parseSettings(path: string): Readonly<Record<string, unknown>> {
-  // All values are read as strings, because an unquoted 0x… would lose its leading zeros as a number.
-  const parsed = parseConfigFile(path, { schema: "failsafe", customTags: ["null"] });
-  if (typeof parsed !== "object" || parsed === null || Array.isArray(parsed)) {
-    throw new ConfigError([`the file ${path} must contain a map of settings`]);
-  }
-  return Object.fromEntries(Object.entries(parsed));
-}
-
-function isTextList(value: unknown): value is readonly string[] {
-  return Array.isArray(value) && value.every((entry) => typeof entry === "string");
-}
-
-function isRecordList(value: unknown): value is readonly object[] {
-  return Array.isArray(value) && value.every((entry) => typeof entry === "object" && entry !== null);
 }
 
 /**
@@ -186,12 +149,19 @@ function parseRecords(text: string): readonly object[] {
 }
 
 function readRecord(table: RecordTable, given: ReadonlyMap<string, unknown>, problems: string[]): object {
-  for (const name of given.keys()) if (!(name in table)) problems.push(`${name} is not a setting`);
+  const [names, values] = [Object.keys(table), new Map<string, unknown>()];
+  for (const [key, value] of given) {
+    const name = matchCase(key, names);
+    if (name === undefined) problems.push(`${key} is not a setting${suggestion(key, names)}`);
+    else if (values.has(name)) problems.push(`${name} is set twice`);
+    else values.set(name, value);
+  }
   const entries = Object.entries(table).map(([name, field]) => {
-    const value = given.get(name) ?? field.default;
+    const value = values.get(name) ?? field.default;
     const text = isTextList(value) ? value.join(",") : value;
     try {
-      if (typeof text === "string") return [name, field.parse(text)] as const;
+      if (typeof text === "string")
+        return [name, field.parse(field.isPath === true ? expandHome(text) : text)] as const;
       problems.push(`${name} is missing`);
     } catch (error) {
       if (!(error instanceof FieldError)) throw error;

@@ -1,14 +1,27 @@
 import { isIP } from "node:net";
 
+import type { Hex } from "../codec/hex.ts";
+import { hexPattern } from "../codec/schemas.ts";
 import { FieldError } from "./configTable.ts";
+import { lowerHex, lowerScheme, matchCase } from "./spelling.ts";
 
 /** Each parser in this file throws a `FieldError` that describes the expected value. */
 
+/** `10_000` has only one meaning. `10,000` and `10.000` have two. */
+function withoutUnderscores(text: string): string {
+  return /^[1-9]\d{0,2}(_\d{3})+$/.test(text) ? text.replaceAll("_", "") : text;
+}
+
+function digitsAdvice(text: string): string {
+  return /^-?\d.*\D/.test(text) ? ", in plain digits: no point, comma, exponent or unit" : "";
+}
+
 export function integer(min: number, max: number): (text: string) => number {
   return (text) => {
-    const value = /^-?\d{1,15}$/.test(text) ? Number(text) : Number.NaN;
+    const digits = withoutUnderscores(text);
+    const value = /^-?\d{1,15}$/.test(digits) ? Number(digits) : Number.NaN;
     if (!(value >= min && value <= max)) {
-      throw new FieldError(`expected a whole number from ${String(min)} to ${String(max)}`);
+      throw new FieldError(`expected a whole number from ${String(min)} to ${String(max)}${digitsAdvice(digits)}`);
     }
     return value;
   };
@@ -16,9 +29,22 @@ export function integer(min: number, max: number): (text: string) => number {
 
 /** A whole number of any size, for amounts on L1. */
 export function wholeNumber(value: string): bigint {
-  if (!/^\d{1,78}$/.test(value)) throw new FieldError("expected a whole number");
-  return BigInt(value);
+  const digits = withoutUnderscores(value);
+  if (!/^\d{1,78}$/.test(digits)) throw new FieldError(`expected a whole number${digitsAdvice(digits)}`);
+  return BigInt(digits);
 }
+
+/** Bytes in hexadecimal, in any letter case. The result is in lower case. */
+export function hexBytes(bytes: number): (value: string) => Hex {
+  return (value) => {
+    const lower = lowerHex(value);
+    if (hexPattern({ bytes }).test(lower)) return `0x${lower.slice(2)}`;
+    throw new FieldError(`expected 0x and ${String(2 * bytes)} hexadecimal digits`);
+  };
+}
+
+/** The address of an account or a contract. */
+export const address = hexBytes(20);
 
 export const port = integer(0, 65_535);
 
@@ -30,14 +56,14 @@ export function text(maxLength = 4_096): (value: string) => string {
 }
 
 export function flag(value: string): boolean {
-  if (/^(true|1)$/i.test(value)) return true;
-  if (/^(false|0)$/i.test(value)) return false;
+  if (/^(true|yes|on|1)$/i.test(value)) return true;
+  if (/^(false|no|off|0)$/i.test(value)) return false;
   throw new FieldError("expected true or false");
 }
 
 export function oneOf<const T extends string>(choices: readonly T[]): (value: string) => T {
   return (value) => {
-    const choice = choices.find((candidate) => candidate === value);
+    const choice = matchCase(value, choices);
     if (choice === undefined) throw new FieldError(`expected one of ${choices.join(", ")}`);
     return choice;
   };
@@ -49,7 +75,7 @@ export function isUrl(value: string, scheme: "http" | "ws"): boolean {
 }
 
 function splitUrls(value: string, maxCount: number): readonly string[] {
-  const urls = value.split(",").map((part) => part.trim());
+  const urls = value.split(",").map((part) => lowerScheme(part.trim()));
   if (urls.length > maxCount) throw new FieldError(`expected at most ${maxCount} addresses`);
   return urls;
 }
@@ -81,8 +107,8 @@ export function webSocketUrls(maxCount: number): (value: string) => readonly str
 
 /** An IP address, or a network such as 10.0.0.0/8. */
 export function network(value: string): string {
-  const [address = "", prefix, ...rest] = value.split("/");
-  const bits = { 0: -1, 4: 32, 6: 128 }[isIP(address)] ?? -1;
+  const [host = "", prefix, ...rest] = value.split("/");
+  const bits = { 0: -1, 4: 32, 6: 128 }[isIP(host)] ?? -1;
   const isPrefix = prefix === undefined || (/^\d{1,3}$/.test(prefix) && Number(prefix) <= bits);
   if (bits > 0 && isPrefix && rest.length === 0) return value;
   throw new FieldError("expected an address or a network, such as 10.1.2.3 or 10.0.0.0/8");

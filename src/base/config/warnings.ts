@@ -1,8 +1,8 @@
-import { keepNewest } from "../runtime/keepNewest.ts";
+import { setNewest } from "../runtime/keepNewest.ts";
 
 export type Warn = (message: string) => void;
 
-export const WARNINGS_REMEMBERED_MAX = 256;
+const WARNINGS_REMEMBERED_MAX = 256;
 
 const said = new Map<string, true>();
 
@@ -12,7 +12,11 @@ const said = new Map<string, true>();
  */
 export const warnOfInput: Warn = (message) => {
   if (said.has(message)) return;
-  said.set(message, true);
-  keepNewest(said, WARNINGS_REMEMBERED_MAX);
-  process.stderr.write(`warning: ${message}\n`);
+  setNewest(said, message, true, WARNINGS_REMEMBERED_MAX);
+  process.stderr.write(`warning: ${visible(message)}\n`);
 };
+
+/** Writes control characters and invisible ones as escapes, so that people see them and terminals do not obey them. */
+export function visible(text: string): string {
+  return text.replace(/[\p{Cc}\p{Cf}]/gu, (found) => `\\u{${(found.codePointAt(0) ?? 0).toString(16)}}`);
+}

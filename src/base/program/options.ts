@@ -2,12 +2,18 @@ import { InvalidArgumentError, Option, type Command } from "commander";
 
 import { FieldError, flagName, type Sources, type Table } from "../config/configTable.ts";
 import * as fields from "../config/fieldParsers.ts";
+import { lowerScheme } from "../config/spelling.ts";
 import { checksumOf } from "../crypto/checksum.ts";
 import { SetupError } from "../runtime/exitCode.ts";
+import { noteVariables } from "./inputs.ts";
 
 /** Adds one option per setting of a table, and `--config` for the file. The settings in `withoutFlag` get none. */
 export function addSettings(command: Command, table: Table, withoutFlag: readonly string[] = []): Command {
-  command.option("--config <file>", "YAML or JSON file with settings by name");
+  command.option("--config <file>", "YAML or JSON file with settings by name, or an environment file");
+  noteVariables(
+    command,
+    Object.values(table).map(({ env }) => env),
+  );
   for (const [name, field] of Object.entries(table)) {
     if (withoutFlag.includes(name)) continue;
     const fallback = field.default === undefined || field.default === "" ? "" : ` (default ${field.default})`;
@@ -57,13 +63,13 @@ export function countOption(flags: string, description: string, fallback: bigint
 
 /** Parses an endpoint URL. */
 export function httpUrl(text: string): string {
-  if (fields.isUrl(text, "http")) return text;
+  if (fields.isUrl(text, "http")) return lowerScheme(text);
   throw new InvalidArgumentError("expected a URL that starts with http:// or https://");
 }
 
 /** Parses an L1 address and verifies its EIP-55 checksum, if it has one. */
 export function l1Address(text: string): `0x${string}` {
-  const checksum = checksumOf(text);
+  const checksum = checksumOf(text.replace(/^0X/, "0x"));
   if (checksum === "malformed") throw new InvalidArgumentError("expected 0x and 40 hexadecimal digits");
   if (checksum === "wrong") {
     throw new InvalidArgumentError("the address checksum is invalid, so it contains a typo: copy it again");
@@ -74,7 +80,7 @@ export function l1Address(text: string): `0x${string}` {
 /** Parses an address that receives money or control. It must have a checksum, because a typo cannot be undone. */
 export function recipientAddress(text: string): `0x${string}` {
   // Do not suggest the checksummed form: it would be valid even if the address has a typo.
-  if (checksumOf(text) !== "absent") return l1Address(text);
+  if (checksumOf(text.replace(/^0X/, "0x")) !== "absent") return l1Address(text);
   throw new InvalidArgumentError(
     "the address has no checksum, so a typo would go unnoticed: copy it from its owner's wallet, with its mix of capital and small letters",
   );

@@ -5,6 +5,7 @@ import { EXIT_CONFIG, exitCodeOf } from "../runtime/exitCode.ts";
 import { exitNow, setExitCode } from "./exit.ts";
 import { describeError, errorValue } from "./failure.ts";
 import { explainMissingPart } from "./missingPart.ts";
+import { tidyInputs } from "./inputs.ts";
 import { print, printNotice } from "./terminal.ts";
 
 /** How a program reports failures. Scripts and service managers depend on these details. */
@@ -40,6 +41,7 @@ export async function runProgram(
     if (isJson) print(toJson({ error: { type: "UsageError", message } }));
     exitNow(style.usageExitCode);
   });
+  tidyInputs(command);
   try {
     await command.parseAsync(argv);
   } catch (thrown) {

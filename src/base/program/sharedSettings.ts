@@ -7,6 +7,7 @@ export const L1_SNAPSHOT_FIELD = {
   description:
     "snapshot of the contracts' events (crema l1-snapshot create), for L1 endpoints that have dropped old logs",
   parse: optional(text()),
+  isPath: true,
   default: "",
 } as const satisfies Field<string | null>;
 
@@ -16,6 +17,7 @@ export const SHARED_FIELDS = {
     env: "CREMA_NETWORK_FILE",
     description: "network.json of the Crema network: its endpoints and its contracts on L1",
     parse: text(),
+    isPath: true,
   },
   leaseId: {
     env: "CREMA_OP_LEASE_ID",
@@ -27,6 +29,7 @@ export const SHARED_FIELDS = {
     env: "CREMA_OP_LEASE_KEY_FILE",
     description: "file from `crema lease buy`, or one with the key of the lease's submitter",
     parse: optional(text()),
+    isPath: true,
     default: "",
   },
   logLevel: {

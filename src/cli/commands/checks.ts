@@ -46,10 +46,13 @@ export function addMembers(program: Command): void {
 /** `crema genesis` and `crema config` check configuration files. */
 export function addChecks(program: Command): void {
   addJsonOption(program.command("genesis"))
-    .description("check a cluster config and print its genesis hash")
+    .description("check a cluster config, show how it is understood, and print its genesis hash")
     .requiredOption("--cluster-file <file>", "cluster config")
     .option("--address-book <file>", "also check that these contracts belong to it")
-    .action(lazy(async () => (await import("../node/check.ts")).checkGenesis));
+    .option("--strict", "refuse a doubtful value, as a new deployment does, instead of warning about it")
+    .action(lazy(async () => (await import("../node/genesis.ts")).checkGenesis));
   const config = program.command("config").description("check a node's configuration and print it without secrets");
-  addSettings(config, NODE_FIELDS).action(lazy(async () => (await import("../node/check.ts")).checkConfig));
+  addSettings(config, NODE_FIELDS)
+    .option("--observer", "check the settings for an observer, which needs no keys")
+    .action(lazy(async () => (await import("../node/check.ts")).checkConfig));
 }

@@ -1,8 +1,8 @@
-import { readFileSync } from "node:fs";
-
 import { fromHex } from "../../base/codec/hex.ts";
 import { hexPattern } from "../../base/codec/schemas.ts";
 import { ConfigError } from "../../base/config/configTable.ts";
+import { lowerHex } from "../../base/config/spelling.ts";
+import { readTextFile } from "../../base/config/textFile.ts";
 import { ask, canAsk, printNotice } from "../../base/program/terminal.ts";
 import { systemClock } from "../../base/runtime/clock.ts";
 import { messageOf } from "../../base/runtime/errors.ts";
@@ -33,9 +33,9 @@ class PublicationError extends Error {
 export async function ownerOf({ owner, ownerKey }: PublishOptions): Promise<Uint8Array> {
   if (ownerKey !== undefined) return (await readKeyFile(ownerKey)).publicKey;
   if (owner === undefined) throw new ConfigError(["pass --owner-key, or --owner to sign on another machine"]);
-  if (!hexPattern({ bytes: 32, isLowerCase: true }).test(owner))
+  if (!hexPattern({ bytes: 32, isLowerCase: true }).test(lowerHex(owner)))
     throw new ConfigError(["owner must be 0x and 64 hexadecimal digits"]);
-  return fromHex(owner);
+  return fromHex(lowerHex(owner));
 }
 
 export async function openNetwork({
@@ -49,8 +49,9 @@ export async function openNetwork({
 }
 
 export function readDraft(path: string): Draft.Draft {
+  const text = readTextFile(path);
   try {
-    return Draft.fromJson(readFileSync(path, "utf8"));
+    return Draft.fromJson(text);
   } catch (error) {
     throw new ConfigError([`${path}: ${messageOf(error)}`]);
   }

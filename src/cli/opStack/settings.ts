@@ -1,10 +1,12 @@
-import { readFileSync } from "node:fs";
-
-import { parse as parseYaml } from "yaml";
 import * as z from "zod";
 
 import { ConfigError } from "../../base/config/configTable.ts";
-import { messageOf } from "../../base/runtime/errors.ts";
+import { checkDocument, subjectOf, valueAt, withLowerHex } from "../../base/config/document.ts";
+import { doubtAboutNumber } from "../../base/config/numbers.ts";
+import { lowerHex } from "../../base/config/spelling.ts";
+import { readTextFile } from "../../base/config/textFile.ts";
+import { warnOfInput } from "../../base/config/warnings.ts";
+import { parseYamlDocument } from "../../base/config/yamlDocument.ts";
 import * as Settings from "../../opstack/chain/settings.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
 import { queryOpNode, type ChainView } from "./opNode.ts";
@@ -61,7 +63,7 @@ function requestedBy({
   const added = checker.map((each): [string, string] => {
     const at = each.lastIndexOf("=");
     if (at < 1) throw new ConfigError([`checker must be name=key, not ${each}`]);
-    return [each.slice(0, at), each.slice(at + 1)];
+    return [each.slice(0, at), lowerHex(each.slice(at + 1))];
   });
   return {
     ...requested,
@@ -72,16 +74,16 @@ function requestedBy({
   };
 }
 
-function readSettingsFile(path: string): FileSettings {
-  let value: unknown;
-  try {
-    value = parseYaml(readFileSync(path, "utf8"), { schema: "failsafe" });
-  } catch (error) {
-    throw new ConfigError([`${path} cannot be used: ${messageOf(error)}`]);
+export function readSettingsFile(path: string): FileSettings {
+  const document = withLowerHex(parseYamlDocument(readTextFile(path), path, { schema: "failsafe" }));
+  const settings = checkDocument(document, fileSchema);
+  for (const spot of document.spots) {
+    const [written, read] = [valueAt(document.value, spot.path), valueAt(settings, spot.path)];
+    const isNumber = typeof written === "string" && typeof read === "number";
+    const doubt = isNumber ? doubtAboutNumber(written, String(read)) : undefined;
+    if (doubt !== undefined) warnOfInput(`${subjectOf(document, spot.path)} ${doubt}`);
   }
-  const parsed = fileSchema.safeParse(value);
-  if (parsed.success) return parsed.data;
-  throw new ConfigError(parsed.error.issues.map((issue) => `${path}: ${issue.path.join(".")}: ${issue.message}`));
+  return settings;
 }
 
 /** New settings never inherit the current `continueFrom`, because it would take effect again. */

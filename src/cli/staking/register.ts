@@ -1,9 +1,7 @@
-import { readFileSync } from "node:fs";
-
 import { fromHex, toHex, type Hex } from "../../base/codec/hex.ts";
 import { ConfigError } from "../../base/config/configTable.ts";
+import { readTextFile } from "../../base/config/textFile.ts";
 import { busy } from "../../base/program/terminal.ts";
-import { messageOf } from "../../base/runtime/errors.ts";
 import { writeFileDurably } from "../../base/storage/durableFile.ts";
 import { readAddressBook } from "../../l1/deployment/addressBook.ts";
 import { decodeNetworkField } from "../../node/network/networkField.ts";
@@ -53,7 +51,7 @@ export async function sign(options: SignOptions): Promise<void> {
 
 /** Reads a registration. Throws if it was signed for another account or other contracts. */
 export function readRegistration(path: string, { address, book }: Account): RegistrationFile {
-  const registration = parseRegistrationFile(readText(path), path);
+  const registration = parseRegistrationFile(readTextFile(path), path);
   if (registration.stakeTable !== book.stakeTable || registration.l1ChainId !== book.chainId) {
     throw new ConfigError([`${path} was signed for another stake table or chain`]);
   }
@@ -70,14 +68,6 @@ export function networkTerms(network: Hex): Plan["terms"] {
     ["address", address],
     ["transport key", toHex(transportKey).slice(2)],
   ];
-}
-
-function readText(path: string): string {
-  try {
-    return readFileSync(path, "utf8");
-  } catch (error) {
-    throw new ConfigError([`${path} cannot be read: ${messageOf(error)}`]);
-  }
 }
 
 export async function planRegistration(account: Account, options: SendOptions): Promise<Plan> {

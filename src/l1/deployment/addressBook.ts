@@ -1,20 +1,28 @@
-import { readFileSync } from "node:fs";
-
 import { z } from "zod";
 
 import { hexText } from "../../base/codec/schemas.ts";
+import {
+  checkDocument,
+  failingAs,
+  subjectOf,
+  valueAt,
+  withLowerHex,
+  type Document,
+} from "../../base/config/document.ts";
+import { parseJsonDocument } from "../../base/config/jsonDocument.ts";
+import { doubtAboutNumber } from "../../base/config/numbers.ts";
+import { readTextFile } from "../../base/config/textFile.ts";
+import { warnOfInput, type Warn } from "../../base/config/warnings.ts";
+import { checksumOf } from "../../base/crypto/checksum.ts";
 import { toHash } from "../../base/crypto/hash.ts";
-import { messageOf } from "../../base/runtime/errors.ts";
 import { SetupError } from "../../base/runtime/exitCode.ts";
 
-const address = hexText({ bytes: 20, message: "expected 20 bytes of hexadecimal" }).transform(
-  (text): `0x${string}` => `0x${text.slice(2).toLowerCase()}`,
+const address = hexText({ bytes: 20, message: "expected 0x and 20 bytes of hexadecimal" }).transform(
+  (text): `0x${string}` => `0x${text.slice(2)}`,
 );
-const hash = hexText({
-  bytes: 32,
-  isLowerCase: true,
-  message: "expected 32 bytes of lower-case hexadecimal",
-}).transform((text) => toHash(text));
+const hash = hexText({ bytes: 32, message: "expected 0x and 32 bytes of hexadecimal" }).transform((text) =>
+  toHash(text),
+);
 
 const schema = z.object({
   chainId: z.int().positive(),
@@ -55,48 +63,37 @@ export class AddressBookError extends SetupError {
   override readonly name = "AddressBookError";
 }
 
-/** The maximum length of an address book, in characters. */
-const ADDRESS_BOOK_LENGTH_MAX = 16_384;
-
-/** Picks the address book out of parsed JSON, such as `network.json`. Like every reader here, it ignores other fields. */
-export function addressBookIn(value: unknown, origin: string): AddressBook {
-  return validate(schema, value, origin);
+/** Picks the address book out of a parsed file, such as `network.json`. Throws `ConfigError`. */
+export function addressBookIn(document: Document, warn: Warn = warnOfInput): AddressBook {
+  return check(schema, document, warn);
 }
 
-export function parseAddressBook(text: string, origin: string): AddressBook {
-  return parse(schema, text, origin);
+/** Also reads `network.json` and a saved `/v1/network`, because other fields are ignored. Throws `AddressBookError`. */
+export function readAddressBook(path: string, warn: Warn = warnOfInput): AddressBook {
+  return read(schema, path, warn);
 }
 
-function parse<T>(expected: z.ZodType<T>, text: string, origin: string): T {
-  if (text.length > ADDRESS_BOOK_LENGTH_MAX) throw new AddressBookError(`${origin} is too long for an address book`);
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    throw new AddressBookError(`${origin} is not JSON`);
+export function readRemoteBook(path: string, warn: Warn = warnOfInput): RemoteBook {
+  return read(remoteSchema, path, warn);
+}
+
+function read<T extends object>(expected: z.ZodType<T>, path: string, warn: Warn): T {
+  return failingAs(AddressBookError, () =>
+    check(expected, parseJsonDocument(readTextFile(path, warn), path, warn), warn),
+  );
+}
+
+function check<T extends object>(expected: z.ZodType<T>, document: Document, warn: Warn): T {
+  const book = checkDocument(withLowerHex(document), expected);
+  for (const { path, written = "" } of document.spots) {
+    const doubt = Object.hasOwn(book, path.join(".")) ? doubtAbout(valueAt(document.value, path), written) : undefined;
+    if (doubt !== undefined) warn(`${subjectOf(document, path)} ${doubt}`);
   }
-  return validate(expected, value, origin);
+  return book;
 }
 
-function validate<T>(expected: z.ZodType<T>, value: unknown, origin: string): T {
-  const result = expected.safeParse(value);
-  if (result.success) return result.data;
-  const problems = result.error.issues.map((issue) => `${issue.path.join(".") || "(top)"}: ${issue.message}`);
-  throw new AddressBookError(`${origin} is not a valid address book: ${problems.join("; ")}`);
-}
-
-export function readAddressBook(path: string): AddressBook {
-  return parseAddressBook(read(path), path);
-}
-
-export function readRemoteBook(path: string): RemoteBook {
-  return parse(remoteSchema, read(path), path);
-}
-
-function read(path: string): string {
-  try {
-    return readFileSync(path, "utf8");
-  } catch (error) {
-    throw new AddressBookError(`${path} cannot be read: ${messageOf(error)}`);
-  }
+function doubtAbout(value: unknown, written: string): string | undefined {
+  if (typeof value === "number") return doubtAboutNumber(written, String(value));
+  const hasTypo = typeof value === "string" && checksumOf(value) === "wrong";
+  return hasTypo ? "has an invalid checksum, so it may contain a typo: copy it again" : undefined;
 }

@@ -23,16 +23,19 @@ export const NODE_FIELDS = {
     env: "CREMA_DATA_DIR",
     description: "directory of the node's database and journal; never shared by two nodes",
     parse: text(),
+    isPath: true,
   },
   clusterFile: {
     env: "CREMA_CLUSTER_FILE",
     description: "the network's cluster config (JSON or YAML); its hash is in genesis",
     parse: text(),
+    isPath: true,
   },
   addressBook: {
     env: "CREMA_ADDRESS_BOOK",
     description: "addresses of the contracts on L1 (JSON, as written by the deployment)",
     parse: text(),
+    isPath: true,
   },
   l1Urls: {
     env: "CREMA_L1_URLS",
@@ -57,12 +60,14 @@ export const NODE_FIELDS = {
     env: "CREMA_KEY_DIR",
     description: "directory of a validator's keys and signing record (crema keygen); not needed for an observer",
     parse: optional(text()),
+    isPath: true,
     default: "",
   },
   keyPasswordFile: {
     env: "CREMA_KEY_PASSWORD_FILE",
     description: "file whose first line is the password of the keys",
     parse: optional(text()),
+    isPath: true,
     default: "",
   },
   signer: {
@@ -70,6 +75,7 @@ export const NODE_FIELDS = {
     description:
       "Unix socket path or host:port of the remote signer that holds the voting key (crema signer run); if set, keyDir needs only the transport key",
     parse: optional(text()),
+    isPath: true,
     default: "",
   },
   signerSecretFile: {
@@ -77,6 +83,7 @@ export const NODE_FIELDS = {
     description:
       "file with a secret of 64 hexadecimal digits, shared only by this validator's nodes and its signer; required for host:port",
     parse: optional(text()),
+    isPath: true,
     default: "",
   },
   listenHost: {

@@ -2,6 +2,8 @@ import { z } from "zod";
 
 import { fromHex, isHex, toHex, type Hex } from "../../base/codec/hex.ts";
 import { hexPattern } from "../../base/codec/schemas.ts";
+import { checkDocument, failingAs, withLowerHex } from "../../base/config/document.ts";
+import { parseJsonDocument } from "../../base/config/jsonDocument.ts";
 import { keyHash, PUBLIC_KEY_BYTES, type Bls } from "../../base/crypto/bls.ts";
 import { expectPresent } from "../../base/runtime/assert.ts";
 import { SetupError } from "../../base/runtime/exitCode.ts";
@@ -13,7 +15,7 @@ const FORMAT = "crema-registration-1";
 
 const hex = (bytes: number): z.ZodType<Hex> =>
   z.custom<Hex>((value) => typeof value === "string" && hexPattern({ bytes, isLowerCase: true }).test(value), {
-    message: `expected ${String(bytes)} bytes of lower-case hexadecimal`,
+    message: `expected ${String(bytes)} bytes of hexadecimal`,
   });
 const word = hex(32);
 const schema = z.object({
@@ -66,16 +68,8 @@ export class RegistrationFileError extends SetupError {
 }
 
 export function parseRegistrationFile(text: string, origin: string): RegistrationFile {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    throw new RegistrationFileError(`${origin} is not JSON`);
-  }
-  const result = schema.safeParse(value);
-  if (result.success) return withProvenNetwork(result.data, origin);
-  const problems = result.error.issues.map((issue) => `${issue.path.join(".") || "(top)"}: ${issue.message}`);
-  throw new RegistrationFileError(`${origin} is not a valid registration: ${problems.join("; ")}`);
+  const read = (): RegistrationFile => checkDocument(withLowerHex(parseJsonDocument(text, origin)), schema);
+  return withProvenNetwork(failingAs(RegistrationFileError, read), origin);
 }
 
 /** L1 does not validate the network field, and an invalid one would make the validator unreachable. */

@@ -10,6 +10,7 @@ export const SIGNER_PROCESS_FIELDS = {
     env: "CREMA_SIGNER_LISTEN",
     description: "Unix socket path or host:port to listen on for the validator's nodes",
     parse: text(),
+    isPath: true,
   },
   signerSecretFile,
   keyDir,

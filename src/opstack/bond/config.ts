@@ -1,14 +1,7 @@
-import type { Hex } from "../../base/codec/hex.ts";
-import { hexPattern } from "../../base/codec/schemas.ts";
-import { FieldError, readConfig, type Sources, type Table, type Values } from "../../base/config/configTable.ts";
-import { optional, port, text } from "../../base/config/fieldParsers.ts";
+import { readConfig, type Sources, type Table, type Values } from "../../base/config/configTable.ts";
+import { address, optional, port, text } from "../../base/config/fieldParsers.ts";
 import { LEASE_RELATION, SHARED_FIELDS } from "../../base/program/sharedSettings.ts";
 import { SIDECAR_FIELDS } from "../sidecar/config.ts";
-
-const address = (value: string): Hex => {
-  if (!hexPattern({ bytes: 20 }).test(value)) throw new FieldError("expected 0x and 40 hexadecimal digits");
-  return `0x${value.slice(2).toLowerCase()}`;
-};
 
 const { owner, l1Url } = SIDECAR_FIELDS;
 
@@ -27,11 +20,13 @@ export const SIGNER_FIELDS = {
     env: "CREMA_OP_BOND_KEY_FILE",
     description: "key of the bond's sequencer: private key in hexadecimal, or encrypted JSON keystore; chmod 600",
     parse: text(),
+    isPath: true,
   },
   bondPasswordFile: {
     env: "CREMA_OP_BOND_PASSWORD_FILE",
     description: "password of an encrypted keystore; chmod 600",
     parse: optional(text()),
+    isPath: true,
     default: "",
   },
   recordDir: {
@@ -39,6 +34,7 @@ export const SIGNER_FIELDS = {
     description:
       "directory of the key's signing record (crema op-signer record); never copy it or restore it from a backup",
     parse: text(),
+    isPath: true,
   },
   httpHost: {
     env: "CREMA_HTTP_HOST",

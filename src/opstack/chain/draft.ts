@@ -2,6 +2,8 @@ import * as z from "zod";
 
 import { fromHex, toHex } from "../../base/codec/hex.ts";
 import { hexText } from "../../base/codec/schemas.ts";
+import { failingAs, withLowerHex } from "../../base/config/document.ts";
+import { parseJsonDocument } from "../../base/config/jsonDocument.ts";
 import { signEd25519, verifyEd25519 } from "../../base/crypto/ed25519.ts";
 import { isHash, toHash } from "../../base/crypto/hash.ts";
 import { SetupError } from "../../base/runtime/exitCode.ts";
@@ -65,12 +67,8 @@ export function toJson({ chain, present, settings, notes, signature }: Draft): s
 
 /** Throws `DraftError` or `SettingsError`. */
 export function fromJson(text: string): Draft {
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    throw new DraftError("the draft is not valid JSON");
-  }
+  // A checker's name is signed as it is written, even if it looks like hexadecimal.
+  const { value } = failingAs(DraftError, () => withLowerHex(parseJsonDocument(text, "the draft"), ["name", "notes"]));
   const parsed = schema.safeParse(value);
   if (!parsed.success) {
     throw new DraftError(`invalid settings draft: ${parsed.error.issues[0]?.path.join(".") ?? ""}`);

@@ -28,6 +28,7 @@ export const ORDERING_FIELDS = {
     env: "CREMA_OP_ENGINE_JWT_FILE",
     description: "file with the Engine API secret (--authrpc.jwtsecret), shared with op-node",
     parse: optional(text()),
+    isPath: true,
     default: "",
   },
   engineHost: {

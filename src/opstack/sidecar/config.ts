@@ -1,5 +1,4 @@
 import { fromHex } from "../../base/codec/hex.ts";
-import { hexPattern } from "../../base/codec/schemas.ts";
 import {
   FieldError,
   readConfig,
@@ -8,15 +7,12 @@ import {
   type Table,
   type Values,
 } from "../../base/config/configTable.ts";
-import { flag, httpUrl, integer, list, oneOf, optional, port, text } from "../../base/config/fieldParsers.ts";
+import { flag, hexBytes, httpUrl, integer, list, oneOf, optional, port, text } from "../../base/config/fieldParsers.ts";
 import { LEASE_RELATION, SHARED_FIELDS } from "../../base/program/sharedSettings.ts";
 import { CHECKERS_MAX } from "../chain/settings.ts";
 import type { Peer } from "./peers.ts";
 
-const publicKey = (value: string): Uint8Array => {
-  if (!hexPattern({ bytes: 32 }).test(value)) throw new FieldError("expected 0x and 64 hexadecimal digits");
-  return fromHex(value.toLowerCase());
-};
+const publicKey = (value: string): Uint8Array => fromHex(hexBytes(32)(value));
 
 const peer = (value: string): Peer => {
   const at = value.indexOf("=");
@@ -45,6 +41,7 @@ export const SIDECAR_FIELDS = {
     env: "CREMA_OP_ENGINE_JWT_FILE",
     description: "file with the Engine API secret (--authrpc.jwtsecret)",
     parse: text(),
+    isPath: true,
   },
   l1Url: {
     env: "CREMA_OP_L1_URL",
@@ -56,12 +53,14 @@ export const SIDECAR_FIELDS = {
     env: "CREMA_OP_KEY_FILE",
     description: "file with this checker's key (crema op-sidecar keygen); without one, the sidecar only follows",
     parse: optional(text()),
+    isPath: true,
     default: "",
   },
   dataDir: {
     env: "CREMA_OP_DATA_DIR",
     description: "directory where the sidecar saves its progress across restarts",
     parse: optional(text()),
+    isPath: true,
     default: "",
   },
   sequencer: {
@@ -117,6 +116,7 @@ export const SIDECAR_FIELDS = {
     env: "CREMA_OP_RESTART_COMMAND",
     description: "shell command that restarts op-node if its sequencer hangs",
     parse: optional(text()),
+    keepsQuotes: true,
     default: "",
   },
   ...SHARED_FIELDS,

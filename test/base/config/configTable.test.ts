@@ -4,14 +4,9 @@ import { join } from "node:path";
 
 import { afterAll, describe, expect, it } from "vitest";
 
-import {
-  CONFIG_FILE_BYTES_MAX,
-  ConfigError,
-  flagName,
-  readConfig,
-  redacted,
-} from "../../../src/base/config/configTable.ts";
+import { ConfigError, flagName, readConfig, redacted } from "../../../src/base/config/configTable.ts";
 import { integer, list, network, oneOf, text } from "../../../src/base/config/fieldParsers.ts";
+import { CONFIG_FILE_BYTES_MAX } from "../../../src/base/config/yamlDocument.ts";
 import { NODE_FIELDS, readNodeConfig } from "../../../src/node/setup/nodeConfig.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "crema-config-"));
@@ -108,7 +103,7 @@ describe("configuration table", () => {
     for (const value of [address, "007", "1e3", "0o17", "true", "2026-01-01", "1.10"]) expect(read(value)).toBe(value);
     expect(read(`"${address}" # quoted`)).toBe(address);
     expect(read(`[${address}, 1, yes]`)).toBe(`${address},1,yes`);
-    expect(problemsOf(() => read("")).join()).toContain("must be a string");
+    expect(problemsOf(() => read("")).join()).toContain("has no value");
   });
 
   it("reads a file of exactly the maximum size, and refuses one byte more", () => {

@@ -27,7 +27,7 @@ describe("draft settings", () => {
     const text = Draft.toJson(Draft.sign(draft, OWNER.seed));
     expect(() => Draft.fromJson(text.replace('"serial": 2', '"serial": 3'))).toThrow("does not match");
     expect(() => Draft.fromJson("{}")).toThrow("invalid settings draft");
-    expect(() => Draft.fromJson("no")).toThrow("not valid JSON");
+    expect(() => Draft.fromJson("no")).toThrow("the draft is not JSON: line 1");
   });
 
   it("describe their changes in full sentences", () => {

@@ -1,0 +1,47 @@
+import { closeSync, openSync, readSync } from "node:fs";
+
+import { decodeText, TextEncodingError, tidyText } from "../codec/text.ts";
+import { ConfigError } from "../runtime/configError.ts";
+import { messageOf } from "../runtime/errors.ts";
+import { expandHome } from "./paths.ts";
+import { type Warn, warnOfInput } from "./warnings.ts";
+
+export const TEXT_FILE_BYTES_MAX = 4 * 1024 * 1024;
+
+/** Reads a file that people write or copy, in any encoding that `decodeText` knows. Throws `ConfigError`. */
+export function readTextFile(path: string, warn: Warn = warnOfInput): string {
+  return textOf(readBytes(path, warn), path, warn);
+}
+
+/** Reads until the end instead of asking for the size, because the file may be a pipe. Throws `ConfigError`. */
+export function readBytes(path: string, warn: Warn = warnOfInput): Buffer {
+  const found = expandHome(path, warn);
+  const bytes = Buffer.allocUnsafe(TEXT_FILE_BYTES_MAX + 1);
+  let size = 0;
+  try {
+    const file = openSync(found, "r");
+    try {
+      for (let read = -1; read !== 0 && size < bytes.length; size += read) {
+        read = readSync(file, bytes, size, bytes.length - size, null);
+      }
+    } finally {
+      closeSync(file);
+    }
+  } catch (error) {
+    throw new ConfigError([`the file ${path} cannot be read: ${messageOf(error)}`]);
+  }
+  if (size <= TEXT_FILE_BYTES_MAX) return bytes.subarray(0, size);
+  throw new ConfigError([`the file ${path} is longer than ${String(TEXT_FILE_BYTES_MAX)} bytes`]);
+}
+
+/** The first release replaced invalid bytes, such as an accent in a Latin-1 comment, so they only cause a warning. */
+export function textOf(bytes: Buffer, path: string, warn: Warn): string {
+  try {
+    return decodeText(bytes);
+  } catch (error) {
+    if (!(error instanceof TextEncodingError)) throw error;
+    if (bytes.includes(0)) throw new ConfigError([`the file ${path} ${error.message}`]);
+    warn(`the file ${path} ${error.message}`);
+    return tidyText(bytes.toString("utf8"));
+  }
+}
