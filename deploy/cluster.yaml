@@ -1,5 +1,5 @@
 # Settings shared by all nodes. None of this can be changed after deployment. Times in milliseconds, sizes in bytes.
-name: mainnet # display name
+name: mainnet # part of the genesis hash, so letter case counts
 l1ChainId: 1 # Ethereum
 genesisTimeMs: null # enter the time of the deployment: date +%s000
 
