@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { getBytes, HDNodeWallet, hexlify, parseEther, toBeHex } from "ethers";
 
 import { fromHex, toHex } from "../src/base/codec/hex.ts";
+import { cremaCommand, IS_PACKAGE } from "../src/base/program/installation.ts";
 import { sleep, systemClock } from "../src/base/runtime/clock.ts";
 import { mined } from "../src/l1/account.ts";
 import { developmentTokenAt, stakeTableAt } from "../src/l1/contracts.ts";
@@ -42,23 +43,41 @@ export function describeFirstSteps({ layout, l1Url, validators }: LocalNetwork):
   const { privateKey: bankKey, address: bank } = accountAt(0);
   const [first, , other] = validators;
   const { keyFile } = saveVisitor(layout);
+  const crema = cremaCommand();
+  // `npm run` would write its banner into the pipe.
+  const piped = crema.replace("npm run", "npm run --silent");
+  const script = `
+  # Confirm a transaction with the SDK, and verify the confirmation on L1:
+  node_modules/.bin/node scripts/confirm.ts ${quoted(layout.networkFile)}`;
   return `
 Accounts with ether on L1. Their keys are public, so use them for development only:
   ${bank}  ${bankKey}  deploys the contracts and mints stake tokens
   ${VISITOR.address}  ${VISITOR.privateKey}  has stake tokens, and is the page's development wallet
 
 To try in another terminal, in this directory:
-  export CREMA_ADDRESS_BOOK=${layout.addressBook} CREMA_L1_URL=${l1Url} CREMA_ACCOUNT_KEY_FILE=${keyFile}
-  npm run crema -- validator list
-  npm run crema -- stake delegate --validator 1 --amount 100
-  npm run crema -- stake show --owner ${VISITOR.address}
-  npm run crema -- stake undelegate --validator 1 --amount 50     # prints a ticket to withdraw later
-  npm run crema -- status --api-url ${first?.apiUrl ?? ""}
-  # Confirm a transaction, and verify the confirmation on L1:
-  node_modules/.bin/node scripts/confirm.ts ${layout.networkFile}
+  export CREMA_NETWORK_FILE=${quoted(layout.networkFile)}
+  export CREMA_ADDRESS_BOOK=${quoted(layout.addressBook)} CREMA_L1_URL=${l1Url} CREMA_ACCOUNT_KEY_FILE=${quoted(keyFile)}
+  # Submit a transaction, read it back, and get a proof for L1:
+  ${crema} submit --namespace 4242 --text hello
+  ${crema} follow --namespace 4242 --from first --to latest
+  ${piped} submit --namespace 4242 --text again --json | ${piped} prove
+  # Lease bandwidth, and use it:
+  ${crema} lease buy --namespace 4242 --rate 10kB/s --days 7 --out lease.json
+  ${crema} submit --lease lease.json --text paid
+  # Stake:
+  ${crema} validator list
+  ${crema} stake delegate --validator 1 --amount 100
+  ${crema} stake show --owner ${VISITOR.address}
+  ${crema} stake undelegate --validator 1 --amount 50     # prints a ticket to withdraw later
+  ${crema} status --api-url ${first?.apiUrl ?? ""}${IS_PACKAGE ? "" : script}
   # Kill a validator. The others keep going, and it restarts after a few seconds:
   kill -9 ${String(other?.process?.pid ?? "")}
 `;
+}
+
+/** Quotes a path for the shell, if it needs that. */
+function quoted(path: string): string {
+  return /^[\w./-]+$/.test(path) ? path : `'${path.replaceAll("'", `'\\''`)}'`;
 }
 
 /**

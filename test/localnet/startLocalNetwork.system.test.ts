@@ -9,14 +9,17 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, v
 
 import { StartError, startLocalNetwork, type RunningNetwork } from "../../localnet/index.ts";
 import { openChain } from "../../localnet/l1Node.ts";
+import { createLayout } from "../../localnet/layout.ts";
 import { SECONDS_PER_DAY } from "../../localnet/leases.ts";
+import { bringUp } from "../../localnet/network.ts";
 import { holdPorts } from "../../localnet/ports.ts";
+import { createProcesses } from "../../localnet/processes.ts";
 import { systemRandom } from "../../src/base/runtime/random.ts";
 import { mined } from "../../src/l1/account.ts";
 import { developmentTokenAt, leasesAt } from "../../src/l1/contracts.ts";
 import { NamespaceId } from "../../src/protocol/scalars.ts";
 import { LEASED_OVERHEAD_BYTES, PLAIN_OVERHEAD_BYTES } from "../../src/protocol/Transaction.ts";
-import { clientFromNetworkFile } from "../../src/sdk/networkFile.ts";
+import { clientFromNetworkFile, readNetworkFile } from "../../src/sdk/networkFile.ts";
 import { leaseWithKey, submitterOf } from "../../src/sdk/transactions/lease.ts";
 import { submitFollowAndProve } from "../cli/shellJourney.ts";
 import { until } from "../support/until.ts";
@@ -59,10 +62,10 @@ describe("two networks at once", { timeout: TIMEOUT_MS }, () => {
     expect(await local.client.confirmation(namespace, hash)).toBeUndefined();
     expect(await local.client.namespace(NamespaceId(901_001n))).toBeUndefined();
     expect(signalHandlers()).toEqual(handlersBefore);
-    expect(processesIn(other.dataDir)).toHaveLength(5);
+    expect(processesIn(join(other.dataDir, "validator-"))).toHaveLength(4);
     await other[Symbol.asyncDispose]();
     expect([existsSync(other.dataDir), processesIn(other.dataDir)]).toEqual([false, []]);
-    expect(processesIn(local.dataDir)).toHaveLength(5);
+    expect(processesIn(join(local.dataDir, "validator-"))).toHaveLength(4);
   });
 
   it("take a transaction from a shell to L1, where the gateway gives the same calldata", () =>
@@ -112,6 +115,43 @@ describe("two networks at once", { timeout: TIMEOUT_MS }, () => {
     await local.stop();
     expect(leftovers()).toEqual([]);
   });
+});
+
+it("a saved network keeps its genesis, its limits and its folder", { timeout: TIMEOUT_MS }, async () => {
+  const dataDir = join(temporary, "saved network");
+  onTestFinished(() => rmSync(dataDir, { recursive: true, force: true }));
+  // These are the limits of the release's local network.
+  const limits = {
+    transactionBytesMax: 2 ** 21,
+    transactionsMax: 10_000,
+    namespacesMax: 100,
+    payloadBytesMax: 2 ** 23,
+  };
+  const [layout, processes] = [createLayout(dataDir), createProcesses()];
+  const preparing = bringUp({
+    options: { blocks: undefined, json: true, chaos: false, validators: 4, dataDir, timeoutSeconds: 280 },
+    layout,
+    processes,
+    epochLength: 100,
+    clusterChanges: { limits },
+    savesL1: false,
+    signal: new AbortController().signal,
+    progress: { step: () => undefined, event: () => undefined, note: () => undefined },
+    // Everything is on disk by now, so there is no need to start the validators twice.
+    onPrepared: ({ l1 }) => {
+      l1.close();
+      return Promise.reject(new Error("saved"));
+    },
+  });
+  await expect(preparing.finally(() => processes.stopAll())).rejects.toThrow("saved");
+  const before = readNetworkFile(layout.networkFile);
+
+  const { client, network, stop } = await startLocalNetwork({ dataDir });
+  onTestFinished(stop);
+  expect(network).toEqual(before);
+  expect((await client.status()).limits).toEqual(limits);
+  await stop();
+  expect([existsSync(layout.networkFile), processesIn(dataDir)]).toEqual([true, []]);
 });
 
 describe("nothing is left behind", { timeout: TIMEOUT_MS }, () => {
