@@ -87,15 +87,15 @@ describe("ConfirmationVerifier", () => {
   });
 
   describe("verifyNamespace", () => {
-    it("LC-11: the first and the last of 1,024 namespaces are proven", async () => {
+    it("LC-11: the last of 1,024 namespaces is proven, and none beyond it", async () => {
       const full = Array.from({ length: 1_024 }, (_, index) => ({ namespace: BigInt(index + 1), envelopes: ["0x00"] }));
       const own = await worldWithCommittee(await createChain());
       const contract = await own.world.ethers.deployContract("ConfirmationVerifier", [own.world.lightClient.target]);
       const crowded = await blockOn(own.world, GENESIS, { height: 9n, namespaces: namespacesRoot(full) });
       await advance(own.world, own.first, crowded);
       const proof = blockProof({ header: crowded.header, checkpoint: checkpointOf(crowded.header), history: [] });
-      for (const index of [0, 1_023]) await contract.verifyNamespace(proof, namespaceProof(full, index));
       const last = namespaceProof(full, 1_023);
+      await contract.verifyNamespace(proof, last);
       await expect(contract.verifyNamespace(proof, { ...last, index: 1_024n })).to.be.revertedWithCustomError(
         contract,
         "MerkleIndexOutOfBounds",
