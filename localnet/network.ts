@@ -89,13 +89,18 @@ const GETH_ANCHOR_LAG = 100;
 
 /** Starts the network, either from scratch or from the files that an earlier run left in the directory. */
 export async function bringUp(setup: BringUp): Promise<LocalNetwork> {
-  const { options, layout, processes, progress, signal } = setup;
+  const { options, layout, progress } = setup;
   const saved = openSaved(layout, options);
-  const isNew = saved === undefined;
   progress.note(`Everything is kept in ${layout.dataDir}.`);
-  if (isNew) createCluster(setup);
+  if (saved === undefined) createCluster(setup);
   const ports = await choosePorts(options, saved);
+  // After a failure, the next attempt may need the same ports.
+  return startParts(setup, saved, ports).finally(ports.release);
+}
 
+async function startParts(setup: BringUp, saved: NetworkFile | undefined, ports: Ports): Promise<LocalNetwork> {
+  const { options, layout, processes, progress, signal } = setup;
+  const isNew = saved === undefined;
   progress.step("starting L1");
   const [l1, bls] = await Promise.all([startL1(processes, layout, ports.l1, options), openBls()]);
   progress.event("l1", `L1 is at ${l1.url} (process ${l1.process.pid})`);
