@@ -7,6 +7,7 @@ import { z } from "zod";
 
 import { EPOCH_BLOCKS, localClusterConfig } from "../../localnet/localCluster.ts";
 import { readYamlFile } from "../../src/base/config/yamlDocument.ts";
+import { expectPresent } from "../../src/base/runtime/assert.ts";
 import { submit } from "../../src/node/core/submissions.ts";
 import { BlockBudget } from "../../src/node/engine/blockBudget.ts";
 import { limitsFor } from "../../src/node/engine/blockSpace.ts";
@@ -19,6 +20,7 @@ import * as Genesis from "../../src/protocol/Genesis.ts";
 import * as Payload from "../../src/protocol/Payload.ts";
 import { NamespaceId } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
+import { createLeaseUser, leaseWithKey, submitterOf } from "../../src/sdk/transactions/lease.ts";
 import { peerOf } from "../node/engine/support/fourMembers.ts";
 import { manualClock } from "../support/manualClock.ts";
 
@@ -28,6 +30,8 @@ const config = ClusterConfig.parse({ ...template, genesisTimeMs: 1_800_000_000_0
 const { limits } = config;
 const TRANSACTION_BYTES = 2 * 1024 * 1024;
 const NAMESPACES = 1_024;
+const LEASED = NamespaceId(4242n);
+const SEED = new Uint8Array(32).fill(7);
 
 describe("the local network", () => {
   it("differs from the shipped cluster config only in its identity and timing", () => {
@@ -56,7 +60,11 @@ function member() {
     budget: new BlockBudget(clock, limits.payloadBytesMax),
     bandwidth: new Bandwidth(clock, config.freeBytesPerSecond),
   };
+  const fromMs = BigInt(clock.wallMs());
+  const terms = { bytesPerSecond: 1_000, fromMs, untilMs: fromMs + 86_400_000n };
+  ports.leases.replace([{ id: 1n, namespace: LEASED, submitter: submitterOf(SEED), ...terms }]);
   return {
+    sign: createLeaseUser([leaseWithKey(1n, LEASED, SEED)], Genesis.hash(config), clock),
     submit: (transaction: Transaction.Transaction, seat = 0) => submit(ports, transaction, peerOf(seat)),
     nextBlock: () => chooseTransactions({ config, mempool: ports.mempool }, ports.budget, new Set()),
   };
@@ -76,6 +84,15 @@ describe("the shipped limits", () => {
     const block = node.nextBlock();
     expect(block.map(({ envelope }) => envelope.length)).toEqual([TRANSACTION_BYTES]);
     expect(isValid(block)).toBe(true);
+  });
+
+  it("let a lease of 1 kB/s carry 2 MiB while the free lane is closed", async () => {
+    const node = member();
+    node.submit(ofLength(TRANSACTION_BYTES));
+    expect(node.submit(ofLength(TRANSACTION_BYTES - 1)).kind).toBe("overloaded");
+    const data = new Uint8Array(TRANSACTION_BYTES - Transaction.LEASED_OVERHEAD_BYTES);
+    const use = expectPresent(await node.sign(LEASED, data), "the lease's signature");
+    expect(node.submit(Transaction.leased(LEASED, data, use))).toMatchObject({ kind: "accepted", lease: 1n });
   });
 
   it("refuse one byte more, from a user and from a leader", () => {
