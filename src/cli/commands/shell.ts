@@ -12,7 +12,8 @@ export function addSubmit(program: Command): void {
   const command = program
     .command("submit")
     .description("submit data to a namespace, and verify that it became final")
-    .requiredOption("--namespace <number>", NAMESPACE, uint64)
+    .option("--namespace <number>", `${NAMESPACE} (default: that of the lease)`, uint64)
+    .option("--lease <file>", "use the lease in this file from `crema lease buy`; chmod 600")
     .addOption(timeoutOption(60))
     .option("--json", "print one line of JSON, which `crema prove` reads")
     .optionsGroup("Data (choose one):")
@@ -27,7 +28,7 @@ export function addSubmit(program: Command): void {
     .option("--file <file>", "the bytes of this file, unchanged; - is standard input");
   addNetworkOptions(command).action(lazy(async () => (await import("../shell/run.ts")).runSubmit));
   addMoreExamples(command, [
-    "crema submit --namespace 4242 --hex 0x1234",
+    "crema submit --lease lease.json --hex 0x1234",
     "gzip < batch | crema submit --namespace 4242 --file -",
   ]);
 }

@@ -1,10 +1,12 @@
 import { constants } from "node:os";
 
 import { exitNow } from "../../base/program/exit.ts";
+import { OptionError } from "../../base/program/options.ts";
 import { onSignals, STOP_SIGNALS } from "../../base/program/signals.ts";
 import { printInTurn, printNotice } from "../../base/program/terminal.ts";
 import { lightClientCheckpoints } from "../../sdk/l1/l1Checkpoints.ts";
 import { l1Provider } from "../../sdk/l1/l1Provider.ts";
+import { readLeaseFile } from "../../sdk/leaseFile.ts";
 import { clientFromNetworkFile, readNetworkFile } from "../../sdk/networkFile.ts";
 import type { ClientLease } from "../../sdk/transactions/lease.ts";
 import { follow, type FollowOptions } from "./follow.ts";
@@ -17,11 +19,24 @@ interface NetworkOptions {
   readonly l1Url?: string;
 }
 
+interface NamespaceOrLease {
+  readonly namespace?: bigint;
+  readonly lease?: string;
+}
+
 /** A shell reports a process that a signal ended as this plus the signal's number. */
 const EXIT_SIGNAL = 128;
 
-export function runSubmit(options: SubmitOptions & NetworkOptions): Promise<void> {
-  return inSession(options, (session) => submit(session, options));
+export async function runSubmit(
+  options: Omit<SubmitOptions, "namespace"> & NamespaceOrLease & NetworkOptions,
+): Promise<void> {
+  const lease = options.lease === undefined ? undefined : readLeaseFile(options.lease);
+  const namespace = options.namespace ?? lease?.namespace;
+  if (namespace === undefined) throw new OptionError("say where the data goes, with --namespace or --lease");
+  if (lease !== undefined && lease.namespace !== namespace) {
+    throw new OptionError(`the lease is for namespace ${String(lease.namespace)}, not ${String(namespace)}`);
+  }
+  await inSession(options, (session) => submit(session, { ...options, namespace }), lease && [lease]);
 }
 
 export function runFollow(options: FollowOptions & NetworkOptions): Promise<void> {
