@@ -6,7 +6,7 @@ import { systemClock } from "../src/base/runtime/clock.ts";
 import { messageOf } from "../src/base/runtime/errors.ts";
 import { retry } from "../src/base/runtime/retry.ts";
 import { withTimeout } from "../src/base/runtime/timeLimit.ts";
-import type { Client } from "../src/sdk/client.ts";
+import type { LenientClient } from "../src/sdk/client.ts";
 import type { NetworkClientOptions } from "../src/sdk/network.ts";
 import { clientFromNetworkFile, readNetworkFile, type NetworkFile } from "../src/sdk/networkFile.ts";
 import { launch, type Launched } from "./launch.ts";
@@ -47,7 +47,7 @@ export interface DevelopmentAccount {
 
 export interface RunningNetwork {
   /** A client for all validators, which verifies their responses against the local L1. */
-  readonly client: Client;
+  readonly client: LenientClient;
   /** The contents of `network.json`: the URLs, and the addresses of the contracts. */
   readonly network: NetworkFile;
   /** The path of `network.json`. */

@@ -8,6 +8,7 @@ import { readSecretFile } from "../base/program/secretFile.ts";
 import { SetupError } from "../base/runtime/exitCode.ts";
 import { dateOf, dayOf, type SoldLease } from "../l1/leases.ts";
 import { NamespaceId } from "../protocol/scalars.ts";
+import { filePath } from "./arguments/filePath.ts";
 import { leaseWithKey, submitterOf } from "./transactions/lease.ts";
 import type { ClientLease } from "./transactions/leaseTracker.ts";
 
@@ -42,8 +43,8 @@ const schema = z.object({
 export type LeaseFile = Readonly<z.output<typeof schema>>;
 
 /** Reads a file from `crema lease buy`, for a client's `leases`. Throws if others can read it, as it contains a key. */
-export function readLeaseFile(path: string): ClientLease {
-  if (typeof path !== "string") throw new TypeError("path must be the name of a lease file");
+export function readLeaseFile(file: string | URL): ClientLease {
+  const path = filePath(file, "path");
   return clientLeaseOf(openLeaseFile(path), path);
 }
 

@@ -1,5 +1,6 @@
 import * as z from "zod";
 
+import { record } from "../base/codec/arguments.ts";
 import { checkDocument, failingAs, subjectOf, type Document, type KeyPath } from "../base/config/document.ts";
 import { isUrl } from "../base/config/fieldParsers.ts";
 import { parseJsonDocument } from "../base/config/jsonDocument.ts";
@@ -10,6 +11,7 @@ import { createNativeBls } from "../base/crypto/blsNative.ts";
 import { ConfigError } from "../base/runtime/configError.ts";
 import { SetupError } from "../base/runtime/exitCode.ts";
 import { addressBookIn, type AddressBook } from "../l1/deployment/addressBook.ts";
+import { filePath } from "./arguments/filePath.ts";
 import type { LenientClient } from "./client.ts";
 import { clientFromNetwork, type NetworkClientOptions } from "./network.ts";
 
@@ -44,7 +46,8 @@ export class NetworkFileError extends SetupError {
 }
 
 /** Throws `NetworkFileError` if the file cannot be read or is not valid. Unknown fields are ignored. */
-export function readNetworkFile(path: string): NetworkFile {
+export function readNetworkFile(file: string | URL): NetworkFile {
+  const path = filePath(file, "path");
   return failingAs(NetworkFileError, () => {
     const document = parseJsonDocument(readTextFile(path), path);
     const { l1Url, nodeUrls, relayerUrl, epochLength } = checkDocument(document, schema);
@@ -72,7 +75,11 @@ function notHttp(document: Document, path: KeyPath): string {
  * Creates a client from a network file. `options` take precedence. Signatures are verified with the native library if it is
  * available.
  */
-export async function clientFromNetworkFile(path: string, options: NetworkClientOptions = {}): Promise<LenientClient> {
+export async function clientFromNetworkFile(
+  path: string | URL,
+  options: NetworkClientOptions = {},
+): Promise<LenientClient> {
+  record({})(options, "options");
   const network = readNetworkFile(path);
   const bls = options.bls ?? (await createNativeBls().catch(() => undefined));
   return clientFromNetwork(network, { ...options, ...(bls && { bls }) });

@@ -3,6 +3,7 @@ import { runInNewContext } from "node:vm";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
 import * as Sdk from "../../src/sdk/index.ts";
+import * as NodeSdk from "../../src/sdk/networkFile.ts";
 import type { Fetch } from "../../src/sdk/transport/transport.ts";
 import { clock, network, startCluster, tampering, type Cluster } from "./cluster.ts";
 
@@ -90,12 +91,16 @@ describe("arguments", () => {
     expect(requests).toBe(before);
   });
 
+  it("takes a file URL for a path", () => {
+    expect(() => NodeSdk.readNetworkFile(new URL("missing.json", import.meta.url))).toThrow(NodeSdk.NetworkFileError);
+  });
+
   it("every function explains a wrong argument", async () => {
-    const owners = [Sdk, Sdk.Statement, Sdk.WithSequencer, Sdk.WithoutSequencer, client];
+    const owners = [Sdk, NodeSdk, Sdk.Statement, Sdk.WithSequencer, Sdk.WithoutSequencer, client];
     for (const owner of owners) {
       for (const [name, value] of Object.entries(owner)) {
-        // The last two take anything, and return undefined.
-        if (typeof value !== "function" || /Error$|^parseSwap$|^confirmationRevertOf$/.test(name)) continue;
+        // The last three take anything, or nothing.
+        if (typeof value !== "function" || /Error$|^parseSwap$|RevertOf$|NativeBls$/.test(name)) continue;
         const failure = call(owner, name, [true, true, true, true]);
         await expect(failure, name).rejects.toThrow(TypeError);
         await expect(failure, name).rejects.toThrow(/must be .*, but it is/);
