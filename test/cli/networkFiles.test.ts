@@ -147,6 +147,10 @@ describe("a cluster file", () => {
     }
   });
 
+  it("may have a name with joined emoji", () => {
+    expect(inspectClusterFile(inputFile("c.yaml", clusterWith("name: 👩\u200d💻"))).doubts).toEqual([]);
+  });
+
   it.each(["8e5", "800000.0", "0xC3500"])("may write an exact number as %s", (number) => {
     const { cluster, doubts } = inspectClusterFile(inputFile("c.yaml", clusterWith(`freeBytesPerSecond: ${number}`)));
     expect([cluster.freeBytesPerSecond, doubts]).toEqual([800_000, []]);

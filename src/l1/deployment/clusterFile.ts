@@ -69,7 +69,9 @@ function doubtAboutName(name: string): string | undefined {
   const risk = "so the same name typed again gives another genesis hash";
   if (name.includes("\uFFFD")) return `has a character that was lost in a wrong encoding, ${risk}`;
   if (name !== name.normalize("NFC")) return `has accents as separate characters (Unicode NFD, not NFC), ${risk}`;
-  const isHidden = name !== name.trim() || /[\p{Cc}\p{Cf}]|(?! )\p{Z}/u.test(name);
+  // Joiners are part of the spelling in emoji and in some scripts.
+  const shown = name.replaceAll(/(?<=[^ -~])[\u200C\u200D](?=[^ -~])/g, "");
+  const isHidden = name !== name.trim() || /[\p{Cc}\p{Cf}]|(?! )\p{Z}/u.test(shown);
   return isHidden ? `has an invisible character, or a space at one end, ${risk}` : undefined;
 }
 
