@@ -16,7 +16,7 @@ import type { Header } from "../protocol/Header.ts";
 import * as Checkpoint from "../protocol/lightclient/checkpoint.ts";
 import * as L1Proofs from "../protocol/lightclient/l1Proofs.ts";
 import type { Height } from "../protocol/scalars.ts";
-import { committeeSource, l1Reader } from "./arguments/options.ts";
+import { committeeSource, finalizationQuery, l1Reader } from "./arguments/options.ts";
 import { committeeId, contract, hash } from "./arguments/values.ts";
 import type { Client } from "./client.ts";
 import { SdkError } from "./errors.ts";
@@ -98,7 +98,7 @@ export function remoteArguments(given: RemoteArgumentsOptions): RemoteArguments 
       return adoptArguments(proven, proven.isFrozen ? undefined : await checkpointAt(proven.height));
     },
     advance: async (query = { kind: "latest" }) => {
-      const finalized = await client.finalization(query);
+      const finalized = await client.finalization(finalizationQuery(query, "query"));
       if (finalized === undefined) throw new RemoteArgumentsError("no node has such a finalization");
       return [finalized.header, L1Proofs.certificate(finalized.certificate)];
     },
