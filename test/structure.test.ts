@@ -70,6 +70,7 @@ describe("structure", () => {
     expect([...imports.keys()].filter((path) => !used.has(path)).sort()).toEqual([
       "deploy/build.ts",
       "deploy/main.ts",
+      "localnet/index.ts",
       "localnet/main.ts",
       "page/build.ts",
       "page/chain/keccak.ts",
