@@ -9,6 +9,7 @@ import { createLocalnetCommand } from "../../localnet/program.ts";
 import { createRelayerCommand } from "../../relayer/program.ts";
 import { programFile, PROGRAMS, readVersion } from "../../src/base/program/installation.ts";
 import { explainMissingPart, MissingPartError } from "../../src/base/program/missingPart.ts";
+import { isNodeNewEnough } from "../../src/base/program/newerNode.ts";
 import { EXIT_CONFIG, exitCodeOf } from "../../src/base/runtime/exitCode.ts";
 import { createProgram } from "../../src/cli/program.ts";
 import { runCommand } from "../support/runCommand.ts";
@@ -34,6 +35,11 @@ describe("the version", () => {
     const { operands, unknown } = createProgram().exitOverride().parseOptions(["validator", "--name", "-Very fast-"]);
     expect([...operands, ...unknown]).toEqual(["validator", "--name", "-Very fast-"]);
   });
+});
+
+it("a Node is new enough if its SQLite can return bigints", () => {
+  const versions = ["20.20.2", "22.17.1", "22.18.0", "23.11.1", "24.3.0", "24.4.0", "26.0.0"];
+  expect(versions.filter((version) => isNodeNewEnough(version))).toEqual(["22.18.0", "24.4.0", "26.0.0"]);
 });
 
 it("every program that is started by its path exists", () => {

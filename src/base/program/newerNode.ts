@@ -1,6 +1,6 @@
 /** The package installs on Node 20, which cannot run everything. It brings a newer Node as an optional dependency. */
 import { spawn, spawnSync } from "node:child_process";
-import { createRequire, isBuiltin } from "node:module";
+import { createRequire } from "node:module";
 import { constants } from "node:os";
 
 import { EXIT_FAILURE, SetupError } from "../runtime/exitCode.ts";
@@ -15,13 +15,14 @@ export class OldNodeError extends SetupError {
   override readonly name = "OldNodeError";
 
   constructor(problem: string) {
-    super(`this command needs Node.js 22.13 or newer, but this is ${process.versions.node}, and ${problem}`);
+    super(`this command needs Node.js 22.18, or 24.4 or newer, but this is ${process.versions.node}, and ${problem}`);
   }
 }
 
-/** The newest feature that any program needs is the gateway's database. */
-export function isNodeNewEnough(): boolean {
-  return isBuiltin("node:sqlite");
+/** The gateway's database needs the option `readBigInts` of `node:sqlite`, which older versions silently ignore. */
+export function isNodeNewEnough(version = process.versions.node): boolean {
+  const [major = 0, minor = 0] = version.split(".").map(Number);
+  return major > 24 || (major === 24 && minor >= 4) || (major === 22 && minor >= 18);
 }
 
 /** Returns the path of the bundled Node, or the reason why it is of no use. */
@@ -43,7 +44,7 @@ export function findBundledNode(): string | OldNodeError {
     return new OldNodeError(`the bundled Node does not run (${reason}): upgrade Node.js${library}`);
   }
   // Without our own copy, the search may end at an old one that the user's project has.
-  if (Number.parseInt(stdout.slice(1)) < 24) {
+  if (!isNodeNewEnough(stdout.slice(1))) {
     return new OldNodeError(`${node} is ${stdout.trim()}: upgrade Node.js, or ${INSTALL_OPTIONAL}`);
   }
   return node;
