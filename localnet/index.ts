@@ -1,5 +1,3 @@
-// The types of a user's project may not know `Symbol.asyncDispose` yet.
-/// <reference lib="esnext.disposable" preserve="true" />
 import * as z from "zod";
 
 import { systemClock } from "../src/base/runtime/clock.ts";
@@ -45,7 +43,12 @@ export interface DevelopmentAccount {
   readonly keyFile: string;
 }
 
-export interface RunningNetwork {
+/** Allows `await using`. Naming the symbol directly would not compile in a project whose libraries lack it. */
+type StopsOnDispose = SymbolConstructor extends { readonly asyncDispose: infer Key extends symbol }
+  ? Readonly<Record<Key, () => Promise<void>>>
+  : object;
+
+export interface RunningNetwork extends StopsOnDispose {
   /** A client for all validators, which verifies their responses against the local L1. */
   readonly client: LenientClient;
   /** The contents of `network.json`: the URLs, and the addresses of the contracts. */
@@ -58,7 +61,6 @@ export interface RunningNetwork {
   readonly dataDir: string;
   /** Resolves once every process has exited and a temporary folder is gone. It is safe to call this again. */
   readonly stop: () => Promise<void>;
-  [Symbol.asyncDispose](): Promise<void>;
 }
 
 const TIMEOUT_MS = 180_000;

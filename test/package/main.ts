@@ -131,7 +131,6 @@ async function prepareFromTarball(project: Project, sdkOnly: Project): Promise<v
   await step("the command runs", () => checkCommand(project));
   await step("the SDK works without the optional parts, in CommonJS too", () => checkSdkAlone(sdkOnly));
   await step("a contract that imports ours compiles", () => compileContract(project));
-  await step("the samples have the right types", () => compile(project, programs));
 }
 
 async function prepareFromGit(project: Project): Promise<void> {
@@ -147,6 +146,7 @@ async function useNetwork(project: Project, network: ChildProcess): Promise<void
     cpSync(join(data, "network.json"), project.file("network.json"));
     assert.match(await (await fetch(networkIn(data).nodeUrls[0] ?? "")).text(), /<!doctype html>/i);
   });
+  await step("the samples have the right types", () => compile(project, programs));
   for (const name of programs.keys()) {
     await step(`${name} runs`, async () => {
       process.stdout.write(await project.run("node", QUIET, join("out", name.replace(".ts", ".js")), "network.json"));
