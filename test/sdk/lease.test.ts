@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-import { AbstractProvider, ZeroHash, type Block, type Filter, type Log } from "ethers";
+import { AbstractProvider, ZeroHash, Block, type BlockParams, type Filter, type Log } from "ethers";
 import { afterAll, describe, expect, it, vi } from "vitest";
 
 import { toHex } from "../../src/base/codec/hex.ts";
@@ -39,7 +39,9 @@ const file: LeaseFile = { version: 1, genesisHash: ZERO_HASH, contract: CONTRACT
 /** An L1 on which each of these leases was sold in a block of its own. */
 function sourceWith(sold: readonly SoldLease[]) {
   const provider = new AbstractProvider();
-  vi.spyOn(provider, "getBlock").mockImplementation(() => Promise.resolve({ number: sold.length } as Block));
+  vi.spyOn(provider, "getBlock").mockImplementation(() =>
+    Promise.resolve(new Block({ number: sold.length, transactions: [] } as unknown as BlockParams, provider)),
+  );
   vi.spyOn(provider, "call").mockResolvedValue(LEASES_ABI.encodeFunctionResult("owner", [OWNER]));
   const getLogs = vi.spyOn(provider, "getLogs").mockImplementation((filter: Filter) => {
     const logs = sold
