@@ -83,8 +83,10 @@ export function chooseLasting<T extends StoredCheckpoint>(
   const newest = kept.at(-1);
   if (newest === undefined) return undefined;
   const ring = time ?? { interval: 1n, keptAt: newest.position, now: newest.position };
+  // An endpoint's events can lag behind its state, and then they still show the entry that the last write replaced.
+  const isReplaced = (each: T): boolean => each !== newest && each.position === (ring.keptAt / ring.interval) % RING;
   const staying = (intervals: bigint) => (each: T) =>
-    keptUntil(each.position, ring) - ring.now >= intervals * ring.interval;
+    !isReplaced(each) && keptUntil(each.position, ring) - ring.now >= intervals * ring.interval;
   return kept.find(staying(INTERVALS_PREFERRED)) ?? kept.findLast(staying(INTERVALS_MIN));
 }
 

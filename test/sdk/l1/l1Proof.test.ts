@@ -54,6 +54,11 @@ describe("which checkpoint a block is proven against", () => {
     expect(Checkpoint.chooseLasting(full, Height(1n), time)).toEqual(at(969n, 42n));
   });
 
+  it("is never the entry that was just replaced, even if the events lag behind the state", () => {
+    const later = { ...time, keptAt: 6_505n, now: 6_505n };
+    expect(Checkpoint.chooseLasting(full, Height(1n), later)).toEqual(at(970n, 43n));
+  });
+
   it("is lasting only if it stays for 8 intervals, even after the relayers have paused", () => {
     const choose = (now: bigint) => Checkpoint.chooseLasting(full, Height(1_000n), { ...time, now });
     expect(choose(7_130n - Checkpoint.INTERVALS_MIN * 10n)).toEqual(at(1_000n, 9n));
