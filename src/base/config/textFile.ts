@@ -2,7 +2,7 @@ import { closeSync, openSync, readSync } from "node:fs";
 
 import { decodeText, TextEncodingError, tidyText } from "../codec/text.ts";
 import { ConfigError } from "../runtime/configError.ts";
-import { messageOf } from "../runtime/errors.ts";
+import { isPathError, messageOf } from "../runtime/errors.ts";
 import { expandHome } from "./paths.ts";
 import { type Warn, warnOfInput } from "./warnings.ts";
 
@@ -28,7 +28,9 @@ export function readBytes(path: string, warn: Warn = warnOfInput): Buffer {
       closeSync(file);
     }
   } catch (error) {
-    throw new ConfigError([`the file ${path} cannot be read: ${messageOf(error)}`]);
+    // A fault such as EIO may pass, and a service manager does not restart a program that exits for its settings.
+    const problem = `the file ${path} cannot be read: ${messageOf(error)}`;
+    throw isPathError(error) ? new ConfigError([problem]) : new Error(problem, { cause: error });
   }
   if (size <= TEXT_FILE_BYTES_MAX) return bytes.subarray(0, size);
   throw new ConfigError([`the file ${path} is longer than ${String(TEXT_FILE_BYTES_MAX)} bytes`]);
