@@ -16,7 +16,7 @@ import { z } from "zod";
 
 import { readVersion, ROOT } from "../../src/base/program/installation.ts";
 import { findChromium, runInBrowser } from "./browser.ts";
-import { deploy, networkIn, runRelayers, runValidator } from "./programs.ts";
+import { deploy, networkIn, runRelayers, runValidator, useLease } from "./programs.ts";
 import { end, NODE_PACKAGE, Project, until } from "./project.ts";
 
 const QUIET = "--disable-warning=ExperimentalWarning";
@@ -157,6 +157,7 @@ async function useNetwork(project: Project, network: ChildProcess): Promise<void
     const terms = ["--validator", "1", "--amount", "100", "--account-key-file", join(data, "visitor.key")];
     return project.crema("stake", "delegate", ...l1, ...terms, "--yes");
   });
+  await step("the command buys a lease, submits with it, and proves that on L1", () => useLease(project, data));
   await step("the command deploys the contracts", () => deploy(project, data));
   await step("the command runs a relayer", () => runRelayers(project, data));
   await step("the command runs a validator", () => runValidator(project, data, network));

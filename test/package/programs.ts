@@ -9,6 +9,7 @@ import { z } from "zod";
 import { readCompilerInput } from "../../deploy/artifacts.ts";
 import { freePorts } from "../../localnet/ports.ts";
 import { findServer } from "../../relayer/backends/privateRedis.ts";
+import { createRpc } from "../../src/base/http/rpcClient.ts";
 import { readNetworkFile, type NetworkFile } from "../../src/sdk/networkFile.ts";
 import { end, until, type Project } from "./project.ts";
 
@@ -38,6 +39,23 @@ export async function runValidator(project: Project, data: string, supervisor: C
   } finally {
     supervisor.kill("SIGCONT");
   }
+}
+
+/** Buys a lease, submits with it, and has the verifier on L1 check the transaction. */
+export async function useLease(project: Project, data: string): Promise<void> {
+  const { l1Url, nodeUrls } = networkIn(data);
+  const json = async (...args: readonly string[]): Promise<unknown> =>
+    JSON.parse(await project.crema(...args, "--json"));
+  await json("lease", "buy", "--namespace", "77", "--rate", "10kB/s", "--days", "2", "--yes");
+  const { hash } = z
+    .object({ hash: z.string() })
+    .parse(await json("submit", "--lease", "lease.json", "--text", "hello"));
+  // Five bytes of data, and the envelope of a lease.
+  const isCharged = /^crema_lease_charged_bytes_total\S* 86$/m;
+  await until(async () => isCharged.test(await (await fetch(`${nodeUrls[0] ?? ""}/metrics`)).text()));
+  const proof = await json("prove", "--namespace", "77", "--hash", hash);
+  const { to, calldata } = z.object({ to: z.string(), calldata: z.string() }).parse(proof);
+  assert.equal(await createRpc({ url: l1Url }).call("eth_call", [{ to, data: calldata }, "latest"]), "0x");
 }
 
 const inputSchema = z.object({

@@ -122,7 +122,7 @@ export const NODE_FIELDS = {
   browserL1Url: {
     env: "CREMA_BROWSER_L1_URL",
     description:
-      "HTTP JSON-RPC endpoint of L1 for the web page served at apiPort; it is public, so it must not contain a secret",
+      "HTTP JSON-RPC endpoint of L1 for the web page and the proofs served at apiPort; it is public, so it must not contain a secret",
     parse: optional(httpUrl),
     default: "",
   },
