@@ -171,7 +171,7 @@ describe("an operator using only the CLI", () => {
       name: "Old Ferry",
       website: "oldferry.example",
     });
-    await expect(crema(operator, ...profile, "https://oldferry.example")).rejects.toThrow("is not a domain name");
+    await expect(crema(operator, ...profile, "old ferry.example")).rejects.toThrow("is not a domain name");
     await expect(crema(staker, "validator", "exit", ...id)).rejects.toThrow(
       `validator 1 belongs to ${operator.address}, but you are using ${staker.address}`,
     );

@@ -245,7 +245,11 @@ describe("a validator refuses to start and names the invalid setting", () => {
     ["a file in place of the data directory", { dataDir: process.execPath }, "is not a directory"],
     ["no key directory", { keyDir: "" }, "keyDir is missing"],
     ["no password", { keyPasswordFile: "" }, "keyPasswordFile is missing"],
-    ["a missing password", { keyPasswordFile: "/nowhere/password" }, "keyPasswordFile: key file /nowhere/password"],
+    [
+      "a missing password",
+      { keyPasswordFile: "/nowhere/password" },
+      "keyPasswordFile: password file /nowhere/password",
+    ],
   ])("%s", (_what, overrides, message) => expectRefusal(overrides, message));
 
   it.each([
