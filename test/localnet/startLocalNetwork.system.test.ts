@@ -99,7 +99,9 @@ describe("two networks at once", { timeout: TIMEOUT_MS }, () => {
     // A node treats an unknown lease as free traffic, but refuses the wrong key for one that it knows.
     const stranger = await clientWith(systemRandom.bytes(32));
     const isRefused = (error: unknown): boolean => String(error).includes("did not sign this");
-    await until("the lease is known", () => stranger.enqueue(namespace, Uint8Array.of(2)).then(() => false, isRefused));
+    // Each try needs new data, because a node does not check a transaction that it already has.
+    const tryAsStranger = () => stranger.enqueue(namespace, systemRandom.bytes(8)).then(() => false, isRefused);
+    await until("the lease is known", tryAsStranger);
 
     const client = await clientWith(seed);
     const bytes = TRANSACTION_BYTES - LEASED_OVERHEAD_BYTES;
