@@ -25,7 +25,7 @@ const MANIFEST = join(ROOT, "package.json");
 const SAVED_MANIFEST = join(FOLDER, "repository.json");
 
 /** Every program that uses the SDK needs these. */
-const DEPENDENCIES = ["@noble/curves", "@noble/hashes", "ethers", "hash-wasm", "zod"];
+const DEPENDENCIES = ["@noble/curves", "@noble/hashes", "ethers", "hash-wasm", "yaml", "zod"];
 /** The dashboard's files. The repository's optional dependencies, which cannot be bundled either, are added to this. */
 const OPTIONAL = ["@bull-board/ui"];
 /** BullMQ loads these only for backends that the relayer does not use. */
