@@ -8,7 +8,7 @@ const TESTS = join(ROOT, "test");
 /**
  * - `unit` files share their workers and run on Node's own module loader, so every library loads once per worker.
  * - `mocked` files replace modules, which takes Vite's loader and a process for each file.
- * - `evm` files use what Hardhat has compiled, so they wait for the compiler.
+ * - `evm` files deploy what Hardhat has compiled, so they wait for the compiler.
  * - `contracts` files run on Mocha, which is what Hardhat's matchers need.
  * - `system` files are the system tier. All other groups are the fast tier.
  */
@@ -23,8 +23,7 @@ export interface TestFile {
 }
 
 const RELATIVE_IMPORT = /^(?:import (?!type )|export )[^;]*? from "(\.[^"]+\.ts)";$/gm;
-const HARDHAT =
-  /^import (?!type )[^;]*? from "hardhat";$|\/artifacts\/contracts\/|\/deploy\/(actions|artifacts|sources)\.ts"/m;
+const HARDHAT = /^import (?!type )[^;]*? from "hardhat";$|\/artifacts\/contracts\//m;
 
 /** Whether this file, or a fixture that it imports, needs Hardhat's build output. */
 function needsArtifacts(file: string, seen = new Set<string>()): boolean {
