@@ -2,8 +2,8 @@ import { sendRequest, type HttpResponse } from "../src/base/http/request.ts";
 import { sleep, systemClock, type Clock } from "../src/base/runtime/clock.ts";
 import { describeExit, logTail, ProcessError, type Watched } from "./processes.ts";
 
-/** Long enough for a machine that starts a whole network at once. */
-export const READY_TIMEOUT_MS = 60_000;
+/** Gateways run at a low priority, so they can take more than a minute to start on a busy machine. */
+export const READY_TIMEOUT_MS = 180_000;
 const POLL_MS = 100;
 const PROBE_TIMEOUT_MS = 1_000;
 const RESPONSE_BYTES_MAX = 1024 * 1024;

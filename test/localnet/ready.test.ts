@@ -23,7 +23,7 @@ describe("untilReady", () => {
     const waiting = untilReady(running, () => Promise.resolve(false), clock);
     await expect.poll(() => clock.timers()).toBe(1);
     clock.advance(READY_TIMEOUT_MS);
-    await expect(waiting).rejects.toThrow("example was not ready within 60 s; see example.log");
+    await expect(waiting).rejects.toThrow("example was not ready within 180 s; see example.log");
   });
 
   it("says how a process ended", async () => {

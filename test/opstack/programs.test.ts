@@ -226,10 +226,12 @@ describe("the health routes on a port for users", () => {
   });
 
   it("of op-tags follow the sidecar even if no user calls", async () => {
-    const port = await somePort();
     let isUp = false;
     const sidecarUrl = await service(() => (isUp ? { head: { number: "7", hash: KEY } } : undefined));
-    await tags({ port, sidecarUrl, gethUrl: await service(() => ({ hash: KEY })) });
+    const gethUrl = await service(() => ({ hash: KEY }));
+    // The services could take a port that was found before they started.
+    const port = await somePort();
+    await tags({ port, sidecarUrl, gethUrl });
     await refusal(port, /^Not ready, because the sidecar \(sidecarUrl\) is failing\.$/);
     isUp = true;
     await expect.poll(async () => (await get(port, "/readyz")).status).toBe(200);
