@@ -2,11 +2,10 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 
 import { apply, begin, type ConfirmedChain } from "../../../src/opstack/chain/confirmedChain.ts";
-import { campaignSize } from "../../support/campaignSize.ts";
 import { History, type Arrival, type Event } from "./history.ts";
 import { CHAIN } from "./namespace.ts";
 
-const RUNS = campaignSize({ short: 6, full: 60 });
+const RUNS = 60;
 const EVENTS_MAX = 120;
 
 /** How often each event happens. */
