@@ -2,3 +2,12 @@
 export function toJson(value: unknown, indent?: number): string {
   return JSON.stringify(value, (_name, part: unknown) => (typeof part === "bigint" ? part.toString() : part), indent);
 }
+
+export function isJson(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}

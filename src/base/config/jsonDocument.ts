@@ -1,3 +1,4 @@
+import { isJson } from "../codec/json.ts";
 import { tidyText } from "../codec/text.ts";
 import { ConfigError } from "../runtime/configError.ts";
 import type { Document, KeyPath, Spot } from "./document.ts";
@@ -104,15 +105,6 @@ class Outline {
 
   #fail({ line }: Token, cause: string): never {
     throw new ConfigError([`${this.#origin} is not JSON: line ${String(line)}: ${cause}`]);
-  }
-}
-
-function isJson(text: string): boolean {
-  try {
-    JSON.parse(text);
-    return true;
-  } catch {
-    return false;
   }
 }
 

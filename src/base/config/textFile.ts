@@ -1,9 +1,8 @@
-import { closeSync, openSync, readSync } from "node:fs";
-
 import { decodeText, TextEncodingError, tidyText } from "../codec/text.ts";
 import { ConfigError } from "../runtime/configError.ts";
 import { isPathError, messageOf } from "../runtime/errors.ts";
 import { expandHome } from "./paths.ts";
+import { readStart } from "./readStart.ts";
 import { type Warn, warnOfInput } from "./warnings.ts";
 
 export const TEXT_FILE_BYTES_MAX = 4 * 1024 * 1024;
@@ -13,26 +12,18 @@ export function readTextFile(path: string, warn: Warn = warnOfInput): string {
   return textOf(readBytes(path, warn), path, warn);
 }
 
-/** Reads until the end instead of asking for the size, because the file may be a pipe. Throws `ConfigError`. */
+/** Like `readTextFile`, but does not decode the file. Throws `ConfigError`. */
 export function readBytes(path: string, warn: Warn = warnOfInput): Buffer {
   const found = expandHome(path, warn);
-  const bytes = Buffer.allocUnsafe(TEXT_FILE_BYTES_MAX + 1);
-  let size = 0;
+  let bytes: Buffer;
   try {
-    const file = openSync(found, "r");
-    try {
-      for (let read = -1; read !== 0 && size < bytes.length; size += read) {
-        read = readSync(file, bytes, size, bytes.length - size, null);
-      }
-    } finally {
-      closeSync(file);
-    }
+    ({ bytes } = readStart(found, TEXT_FILE_BYTES_MAX + 1));
   } catch (error) {
     // A fault such as EIO may pass, and a service manager does not restart a program that exits for its settings.
     const problem = `the file ${path} cannot be read: ${messageOf(error)}`;
     throw isPathError(error) ? new ConfigError([problem]) : new Error(problem, { cause: error });
   }
-  if (size <= TEXT_FILE_BYTES_MAX) return bytes.subarray(0, size);
+  if (bytes.length <= TEXT_FILE_BYTES_MAX) return bytes;
   throw new ConfigError([`the file ${path} is longer than ${String(TEXT_FILE_BYTES_MAX)} bytes`]);
 }
 

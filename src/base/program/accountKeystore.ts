@@ -1,6 +1,7 @@
 import { isCrowdsaleJson, isError, Wallet, type BaseWallet } from "ethers";
 
 import { toHex } from "../codec/hex.ts";
+import { isJson } from "../codec/json.ts";
 import { accountReadings, parsePassword, type Password } from "./password.ts";
 import { readSecretBytes, readSecretFile } from "./secretFile.ts";
 import { parseSecret, type Refusal } from "./secrets.ts";
@@ -63,13 +64,4 @@ export async function decryptAccount(json: string, password: Password): Promise<
     }
   }
   return { reason: "wrong password" };
-}
-
-function isJson(text: string): boolean {
-  try {
-    JSON.parse(text);
-    return true;
-  } catch {
-    return false;
-  }
 }

@@ -1,7 +1,6 @@
-import { closeSync, fstatSync, openSync, readSync } from "node:fs";
-
 import { decodeText, TextEncodingError } from "../codec/text.ts";
 import { expandHome } from "../config/paths.ts";
+import { readStart } from "../config/readStart.ts";
 import { codeOf, isPathError, messageOf } from "../runtime/errors.ts";
 import { SetupError } from "../runtime/exitCode.ts";
 import type { Logger } from "../runtime/logger.ts";
@@ -64,7 +63,7 @@ export function tryDecoding(bytes: Buffer): string | undefined {
 /** Like `readSecretFile`, but does not decode the file. */
 export function readSecretBytes(path: string, options: SecretFileOptions = {}): Buffer {
   const { ifExposed = "refuse", bytesMax = SECRET_FILE_BYTES_MAX } = options;
-  const { mode, bytes } = readStart(path, bytesMax + 1);
+  const { mode, bytes } = readOrExplain(path, bytesMax + 1);
   if (process.platform !== "win32" && (mode & FOREIGN_MODE_BITS) !== 0 && ifExposed !== "accept") {
     const detail = `can be read by others: chmod 600 ${path} (its mode is ${(mode & 0o777).toString(8)})`;
     if (ifExposed === "refuse") throw new SecretFileError("permissions", path, detail);
@@ -74,21 +73,10 @@ export function readSecretBytes(path: string, options: SecretFileOptions = {}): 
   return bytes;
 }
 
-/** Reads until the end instead of asking for the size, because a secret may come through a pipe. */
-function readStart(path: string, length: number): { readonly mode: number; readonly bytes: Buffer } {
+function readOrExplain(path: string, length: number): { readonly mode: number; readonly bytes: Buffer } {
   const expanded = expandHome(path);
   try {
-    const file = openSync(expanded, "r");
-    try {
-      const bytes = Buffer.alloc(length);
-      let size = 0;
-      for (let read = -1; read !== 0 && size < length; size += read) {
-        read = readSync(file, bytes, size, length - size, null);
-      }
-      return { mode: fstatSync(file).mode, bytes: bytes.subarray(0, size) };
-    } finally {
-      closeSync(file);
-    }
+    return readStart(expanded, length);
   } catch (error) {
     const detail = `cannot be read: ${messageOf(error)}`;
     if (codeOf(error) === "ENOENT") throw new SecretFileError("missing", path, detail);
