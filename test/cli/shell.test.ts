@@ -131,7 +131,7 @@ describe("the commands in a pipe", () => {
   it.each([
     ["", "standard input is empty"],
     ["Final in block 1", "line 1 of standard input is not JSON"],
-    ['{"error":{"message":"no room"}}', "the command before this one failed: no room"],
+    ['{"error":{"message":"no room"}}', "the previous command failed: no room"],
     ['{"namespace":4242}', 'has no valid "hash"'],
     [`{"namespace":7,"hash":"0x${"11".repeat(32)}"}`, "is for namespace 7, not 4242"],
     [`{"namespace":4242,"hash":"0x${"11".repeat(32)}"}`, "no node knows transaction"],

@@ -8,7 +8,7 @@ import { NamespaceId } from "../../protocol/scalars.ts";
 import { HEX_LENGTH_MAX } from "./data.ts";
 import type { Session } from "./session.ts";
 
-/** Finds the transactions that `crema prove` is asked for, in its options or on standard input. */
+/** Reads which transactions to prove, from the options or from standard input. */
 
 export interface WantedOptions {
   readonly namespace?: bigint;
@@ -20,7 +20,7 @@ export interface Wanted {
   readonly hash: Hash;
 }
 
-/** The command before this one in the pipe failed, or printed nothing. */
+/** The previous command in the pipe failed, or printed nothing. */
 export class PipeError extends ExpectedError {
   override readonly name = "PipeError";
 }
@@ -73,7 +73,7 @@ function parseLine(line: string, number: number): Wanted {
     throw new OptionError(`${where} is not JSON on one line: ${HOW}`);
   }
   const failure = failed.safeParse(value).data;
-  if (failure !== undefined) throw new PipeError(`the command before this one failed: ${failure.error.message}`);
+  if (failure !== undefined) throw new PipeError(`the previous command failed: ${failure.error.message}`);
   const parsed = named.safeParse(value);
   if (parsed.success) return parsed.data;
   throw new OptionError(`${where} has no valid "${String(parsed.error.issues[0]?.path[0] ?? "hash")}": ${HOW}`);

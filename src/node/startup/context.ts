@@ -22,7 +22,7 @@ export interface NodePorts {
   readonly onFatal: (error: Error) => void;
 }
 
-/** What every step of one start has to hand. A restart gets a new one. */
+/** State that the startup steps share. Each restart gets a new context. */
 export interface Context {
   readonly config: NodeConfig;
   readonly role: Role;

@@ -23,7 +23,7 @@ export const RESTORED_MAX = 16;
  * pruned.
  */
 const NEW_HEIGHTS = 1_024n;
-/** How many times every source is asked for payloads that may have been pruned. */
+/** How many times to try each source for payloads that may have been pruned. */
 const ROUNDS_MAX = 2;
 
 export interface PayloadPorts {

@@ -10,7 +10,7 @@ import { ProblemError, RETRY_AFTER_MS } from "../errors/problem.ts";
 
 /** However many clients ask, L1 is read at most this often. */
 export const RING_AGE_MS = 2_000;
-/** How long a request waits for L1. The reading goes on, so a retry profits from it. */
+/** How long a request waits for L1. The read continues afterwards, so a retry can use its result. */
 export const RING_WAIT_MS = 5_000;
 const L1_TIMEOUT_MS = 10_000;
 

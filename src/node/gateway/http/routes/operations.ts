@@ -9,7 +9,7 @@ import type { Health, HealthProblem } from "../../../../protocol/api/health.ts";
 import { ProblemError, RETRY_AFTER_MS } from "../errors/problem.ts";
 import { API_VERSION, openApiDocument } from "./openApi.ts";
 
-/** The node is asked for its metrics at most once in this time, and has this long to answer. */
+/** How long the gateway caches the node's metrics, and how long it waits for them. */
 const NODE_METRICS_MS = 1_000;
 
 export interface OperationsContext {
