@@ -9,7 +9,7 @@ import { findTestFiles, type Group } from "./test/tiers.ts";
 const LONG = /\/test\/(chaos|integration|page|relayer|simulation)\//;
 
 /** The order in which the projects start. A worker is only reused for consecutive files of one project. */
-const ORDER: readonly string[] = ["system", "unit", "evm", "mocked"] satisfies Group[];
+const ORDER: readonly string[] = ["system", "network", "unit", "evm", "mocked"] satisfies Group[];
 
 /** Starts slow files first, so that no worker finishes much later than the others. */
 class LongFilesFirst extends BaseSequencer {
@@ -37,6 +37,7 @@ export default defineConfig({
   test: {
     projects: [
       project("unit", { isolate: false, experimental: NATIVE }),
+      project("network", { experimental: NATIVE }),
       project("evm", { isolate: false, experimental: NATIVE }),
       project("mocked", {}),
       project("system", { experimental: { viteModuleRunner: false } }),

@@ -48,7 +48,7 @@ function plan(): readonly Stage[] {
       [[vitest("system tests and campaigns", "system", "unit", "evm", "mocked")], [mocha]],
     ];
   }
-  const withoutCompiler = [buildPage, vitest("unit tests and one network", "unit", "mocked")];
+  const withoutCompiler = [buildPage, vitest("one network", "network"), vitest("unit tests", "unit", "mocked")];
   const withCompiler = [mocha, vitest("unit tests on Hardhat's EVM", "evm")];
   // The tests read contracts/compiled, which the compiler replaces if a contract has changed.
   return isCurrent() ? [[withoutCompiler, [compile, ...withCompiler]]] : [[[compile]], [withoutCompiler, withCompiler]];

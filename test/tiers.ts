@@ -7,12 +7,13 @@ const TESTS = join(ROOT, "test");
 
 /**
  * - `unit` files share their workers and run on Node's own module loader, so every library loads once per worker.
+ * - `network` files run before the others, because gateways have a low priority and would starve beside busy workers.
  * - `mocked` files replace modules, which takes Vite's loader and a process for each file.
  * - `evm` files deploy what Hardhat has compiled, so they wait for the compiler.
  * - `contracts` files run on Mocha, which is what Hardhat's matchers need.
  * - `system` files are the system tier. All other groups are the fast tier.
  */
-export type Group = "unit" | "mocked" | "evm" | "contracts" | "system";
+export type Group = "unit" | "network" | "mocked" | "evm" | "contracts" | "system";
 
 export interface TestFile {
   /** Relative to the repository. */
@@ -37,6 +38,7 @@ function needsArtifacts(file: string, seen = new Set<string>()): boolean {
 function groupOf(path: string, text: string): Group {
   if (!text.includes('from "vitest"')) return "contracts";
   if (path.endsWith(".system.test.ts")) return "system";
+  if (text.includes("/localnet/run.ts")) return "network";
   if (needsArtifacts(join(ROOT, path))) return "evm";
   return /\bvi\.(mock|doMock|resetModules)\(/.test(text) ? "mocked" : "unit";
 }
