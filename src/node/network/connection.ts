@@ -4,6 +4,7 @@ import { equalBytes } from "../../base/codec/hex.ts";
 import type { CancelTimer, Clock } from "../../base/runtime/clock.ts";
 import { certificateId } from "./certificate.ts";
 import {
+  ALPN_PROTOCOL,
   decodeGoodbye,
   decodeHello,
   encodeFragmentHeader,
@@ -19,7 +20,7 @@ import {
   type Unfinished,
 } from "./frame.ts";
 import type { SendQueue } from "./sendQueue.ts";
-import type { DisconnectReason, PeerId } from "./transport.ts";
+import type { DisconnectReason, PeerId, Versions } from "./transport.ts";
 
 export interface ConnectionTimes {
   readonly handshakeMs: number;
@@ -33,6 +34,8 @@ export interface ConnectionOptions {
   readonly direction: "inbound" | "outbound";
   readonly clock: Clock;
   readonly genesis: Uint8Array;
+  /** Undefined if this side does not offer ALPN. */
+  readonly versions: Versions | undefined;
   readonly times: ConnectionTimes;
   /** The longest message that the peer may send. */
   readonly messageBytesMax: number;
@@ -78,6 +81,7 @@ export class Connection {
   #state: State = "handshake";
   #isConnected: boolean;
   #peerMessageBytesMax = 0;
+  #peerVersions: Versions | undefined;
   #frames = 0;
   #openedMs: number | undefined;
   #receivedMs: number;
@@ -126,6 +130,11 @@ export class Connection {
   /** The longest message that the peer accepts. */
   get peerMessageBytesMax(): number {
     return this.#peerMessageBytesMax;
+  }
+
+  /** Undefined if the peer runs the first release. */
+  get peerVersions(): Versions | undefined {
+    return this.#peerVersions;
   }
 
   /** Milliseconds since the handshake, or 0 before it. */
@@ -203,7 +212,14 @@ export class Connection {
       return;
     }
     this.#id = id;
-    this.#socket.write(encodeHello({ version: PROTOCOL_VERSION, genesis, messageBytesMax }));
+    this.#socket.write(
+      encodeHello({ version: PROTOCOL_VERSION, genesis, messageBytesMax, versions: this.#agreedVersions() }),
+    );
+  }
+
+  /** This node's versions, if the two sides have agreed to exchange them. */
+  #agreedVersions(): Versions | undefined {
+    return this.#socket.alpnProtocol === ALPN_PROTOCOL ? this.#options.versions : undefined;
   }
 
   #onData(chunk: Buffer): void {
@@ -245,6 +261,8 @@ export class Connection {
   }
 
   #onFrame(frame: Frame): void {
+    // NET-13: a later release may have added this type.
+    if (frame.type > FRAME.goodbye && this.#peerVersions !== undefined) return;
     if (this.#state === "hello") this.#onHello(frame);
     else if (this.#state !== "open") this.close("malformed");
     else if (frame.type === FRAME.message) this.#onFragment(frame.body);
@@ -259,7 +277,8 @@ export class Connection {
       this.#onGoodbye(frame.body);
       return;
     }
-    const hello = frame.type === FRAME.hello ? decodeHello(frame.body) : undefined;
+    const hello =
+      frame.type === FRAME.hello ? decodeHello(frame.body, this.#agreedVersions() !== undefined) : undefined;
     if (hello === undefined) this.close("malformed");
     else if (hello.version !== PROTOCOL_VERSION) this.close("wrong-version");
     else if (!equalBytes(hello.genesis, this.#options.genesis)) this.close("wrong-genesis");
@@ -267,6 +286,7 @@ export class Connection {
       this.#state = "open";
       this.#cancelHandshake?.();
       this.#peerMessageBytesMax = hello.messageBytesMax;
+      this.#peerVersions = hello.versions;
       this.#openedMs = this.#clock.monotonicMs();
       if (this.#id !== undefined) this.#options.onOpen(this, this.#id);
     }
@@ -275,8 +295,13 @@ export class Connection {
   #onFragment(body: Uint8Array): void {
     const assembled = this.#assembler.push(body, this.#options.messageBytesMax, this.#receivedMs);
     if (assembled.kind === "more" || this.#id === undefined) return;
-    if (assembled.kind === "message") this.#options.onMessage(this, this.#id, assembled.bytes);
-    else this.close(assembled.kind);
+    if (assembled.kind !== "message") this.close(assembled.kind);
+    else if (!this.#isOfLaterKind(assembled.bytes)) this.#options.onMessage(this, this.#id, assembled.bytes);
+  }
+
+  /** NET-13: such a message would count as malformed, and two of them get a peer banned. */
+  #isOfLaterKind([kind = 0]: Uint8Array): boolean {
+    return this.#peerVersions !== undefined && kind >= (this.#options.versions?.kinds ?? Infinity);
   }
 
   #onGoodbye(body: Uint8Array): void {

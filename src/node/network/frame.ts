@@ -1,6 +1,6 @@
 import { concatBytes } from "../../base/codec/hex.ts";
 import type { Fragment } from "./sendQueue.ts";
-import { PRIORITIES, type DisconnectReason, type Priority } from "./transport.ts";
+import { PRIORITIES, type DisconnectReason, type Priority, type Versions } from "./transport.ts";
 
 /**
  * The protocol between two nodes inside TLS. A frame is `uint32 length ‖ uint8 type ‖ body`, with big-endian integers:
@@ -10,11 +10,15 @@ import { PRIORITIES, type DisconnectReason, type Priority } from "./transport.ts
  *   ping, pong                                                                                       empty
  *   goodbye   uint8 reason                                                                           the last frame
  *
+ * If both sides have agreed on `ALPN_PROTOCOL`, the hello continues with `uint8 kinds ‖ uint16 protocol ‖ uint8 length ‖ software`.
+ *
  * Messages are split into fragments of at most `FRAGMENT_BYTES`, so that a vote does not have to wait for a block. NET-2: every length
  * is checked before memory is allocated for it.
  */
 
 export const PROTOCOL_VERSION = 2;
+/** The first release closes a connection whose hello is any different, so everything newer is agreed in the TLS handshake. */
+export const ALPN_PROTOCOL = "crema/3";
 export const FRAGMENT_BYTES = 64 * 1024;
 const MESSAGE_HEADER_BYTES_MAX = 6;
 export const FRAME_BODY_BYTES_MAX = FRAGMENT_BYTES + MESSAGE_HEADER_BYTES_MAX;
@@ -23,6 +27,9 @@ export const FRAME_HEADER_BYTES = 5;
 const HELLO_MAGIC = Buffer.from("crema", "ascii");
 const GENESIS_BYTES = 32;
 const HELLO_BYTES = HELLO_MAGIC.length + 2 + GENESIS_BYTES + 4;
+const VERSIONS_BYTES = 4;
+/** The text ends up in metrics and on terminals. */
+const SOFTWARE = /^[0-9A-Za-z.+-]{1,32}$/;
 
 export const FRAME = { hello: 0, message: 1, ping: 2, pong: 3, goodbye: 4 } as const;
 
@@ -31,6 +38,8 @@ export interface Hello {
   readonly genesis: Uint8Array;
   /** The longest message that the sender of this hello accepts. */
   readonly messageBytesMax: number;
+  /** Only with ALPN. */
+  readonly versions?: Versions | undefined;
 }
 
 /** The reasons that a goodbye frame can carry, indexed by wire code. */
@@ -62,20 +71,44 @@ export function encodeHello(hello: Hello): Uint8Array {
   at = body.writeUInt16BE(hello.version, at);
   body.set(hello.genesis, at);
   body.writeUInt32BE(hello.messageBytesMax, at + GENESIS_BYTES);
-  return encodeFrame(FRAME.hello, body);
+  return encodeFrame(
+    FRAME.hello,
+    hello.versions === undefined ? body : concatBytes(body, encodeVersions(hello.versions)),
+  );
+}
+
+function encodeVersions({ kinds, protocol, software }: Versions): Uint8Array {
+  // Peers would refuse a build with an unusual version in its package.json.
+  const text = Buffer.from(SOFTWARE.test(software) ? software : "unknown", "ascii");
+  return concatBytes(Uint8Array.of(kinds, protocol >> 8, protocol, text.length), text);
+}
+
+/** NET-13: ignores whatever a later release appends. */
+function decodeVersions(bytes: Buffer): Versions | undefined {
+  if (bytes.length < VERSIONS_BYTES) return undefined;
+  const length = bytes.readUInt8(3);
+  const software = bytes.toString("latin1", VERSIONS_BYTES, VERSIONS_BYTES + length);
+  if (software.length !== length || !SOFTWARE.test(software)) return undefined;
+  return { kinds: bytes.readUInt8(0), protocol: bytes.readUInt16BE(1), software };
 }
 
 /** Undefined if the body is malformed. */
-export function decodeHello(bytes: Uint8Array): Hello | undefined {
+export function decodeHello(bytes: Uint8Array, hasVersions = false): Hello | undefined {
   const body = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const at = HELLO_MAGIC.length;
   if (body.length < at + 2 || !body.subarray(0, at).equals(HELLO_MAGIC)) return undefined;
   const version = body.readUInt16BE(at);
   // A different version may use a different layout, which must not be treated as malformed.
   if (version !== PROTOCOL_VERSION) return { version, genesis: new Uint8Array(GENESIS_BYTES), messageBytesMax: 0 };
-  if (body.length !== HELLO_BYTES) return undefined;
+  const versions = hasVersions ? decodeVersions(body.subarray(HELLO_BYTES)) : undefined;
+  if (hasVersions ? versions === undefined : body.length !== HELLO_BYTES) return undefined;
   const genesis = Uint8Array.from(body.subarray(at + 2, at + 2 + GENESIS_BYTES));
-  return { version, genesis, messageBytesMax: body.readUInt32BE(at + 2 + GENESIS_BYTES) };
+  return {
+    version,
+    genesis,
+    messageBytesMax: body.readUInt32BE(at + 2 + GENESIS_BYTES),
+    ...(versions && { versions }),
+  };
 }
 
 export function encodeGoodbye(reason: DisconnectReason): Uint8Array {

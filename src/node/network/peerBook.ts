@@ -5,6 +5,7 @@ import { parseAddress } from "./networkField.ts";
 import { isBanned, NO_SCORE, penalize, type PeerScore, type TransportOffence } from "./peerScore.ts";
 import { SendQueue, QueuedBytes, type SendQueueOptions } from "./sendQueue.ts";
 import {
+  FIRST_RELEASE,
   PEERS_MAX,
   PeerSetError,
   type DisconnectReason,
@@ -17,12 +18,15 @@ import {
   type PeerStatus,
   type Priority,
   type SendResult,
+  type Versions,
 } from "./transport.ts";
 
 export interface Link {
   readonly direction: "inbound" | "outbound";
   /** The longest message that the peer accepts. */
   readonly peerMessageBytesMax: number;
+  /** Undefined if the peer runs the first release. */
+  readonly peerVersions?: Versions | undefined;
   ageMs(): number;
   sendFrom(queue: SendQueue): void;
   /** Stops reading for a moment. */
@@ -44,6 +48,8 @@ export interface PeerBookOptions {
   readonly self: PeerId;
   readonly clock: Clock;
   readonly queue: SendQueueOptions;
+  /** Whether the first byte of a message is its kind, which the peer must know. */
+  readonly hasKinds?: boolean;
 }
 
 interface Entry {
@@ -223,7 +229,14 @@ export class PeerBook {
 
   peers(): PeerStatus[] {
     return [...this.#entries.values()].map(({ peer, link, lastDisconnect = null }) => {
-      return { id: peer.id, address: peer.address, connected: link !== undefined, lastDisconnect };
+      const versions = link?.peerVersions;
+      return {
+        id: peer.id,
+        address: peer.address,
+        connected: link !== undefined,
+        lastDisconnect,
+        ...(versions && { versions }),
+      };
     });
   }
 
@@ -247,6 +260,9 @@ export class PeerBook {
     if (this.#isClosed) return "closed";
     if (entry === undefined) return "unknown-peer";
     if (entry.link === undefined) return "not-connected";
+    // NET-12: the first release bans a peer for two messages that it does not know.
+    const { kinds } = entry.link.peerVersions ?? FIRST_RELEASE;
+    if (this.#options.hasKinds === true && (bytes[0] ?? 0) >= kinds) return "not-understood";
     if (bytes.length > entry.link.peerMessageBytesMax) return "too-large";
     if (priority !== "vote" && !this.#makeRoom(entry, bytes)) return "queue-full";
     return entry.queue.push(bytes, priority) ? undefined : "queue-full";

@@ -15,11 +15,19 @@ import { systemRandom, type Random } from "../../base/runtime/random.ts";
 import { backoffMs } from "../../base/runtime/retry.ts";
 import { createIdentity, type TransportIdentity } from "./certificate.ts";
 import { Connection, type ConnectionTimes } from "./connection.ts";
+import { ALPN_PROTOCOL } from "./frame.ts";
 import { formatAddress, parseAddress } from "./networkField.ts";
 import { PeerBook, type PeerStats } from "./peerBook.ts";
 import { Port, PORT_CAPS, type PortCaps } from "./port.ts";
 import type { SendQueueOptions } from "./sendQueue.ts";
-import { MESSAGE_BYTES_MAX, type DisconnectReason, type Peer, type PeerId, type Transport } from "./transport.ts";
+import {
+  MESSAGE_BYTES_MAX,
+  type DisconnectReason,
+  type Peer,
+  type PeerId,
+  type Transport,
+  type Versions,
+} from "./transport.ts";
 
 export interface TlsTransportOptions {
   /** The seed of the transport key, 32 bytes. */
@@ -28,6 +36,8 @@ export interface TlsTransportOptions {
   readonly genesis: Hash;
   /** The multiaddr to listen on, or null for outbound connections only. */
   readonly listen: string | null;
+  /** What this node tells its peers. Without it, the node behaves like the first release. */
+  readonly versions?: Versions;
   readonly clock?: Clock;
   readonly random?: Random;
   readonly logger?: Logger;
@@ -106,6 +116,8 @@ export async function createTlsTransport(options: TlsTransportOptions): Promise<
 class TlsNode implements TlsTransport {
   readonly self: PeerId;
   readonly #genesis: Uint8Array;
+  readonly #versions: Versions | undefined;
+  readonly #alpn: Pick<ConnectionOptions, "ALPNProtocols">;
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #logger: Logger;
@@ -124,6 +136,9 @@ class TlsNode implements TlsTransport {
   constructor(identity: TransportIdentity, options: TlsTransportOptions) {
     this.self = identity.id;
     this.#genesis = hashBytes(options.genesis);
+    this.#versions = options.versions;
+    const hasKinds = options.versions !== undefined;
+    this.#alpn = hasKinds ? { ALPNProtocols: [ALPN_PROTOCOL] } : {};
     this.#clock = options.clock ?? systemClock;
     this.#random = options.random ?? systemRandom;
     this.#logger = options.logger ?? silentLogger;
@@ -131,7 +146,7 @@ class TlsNode implements TlsTransport {
     this.#messageBytesMax = options.messageBytesMax ?? MESSAGE_BYTES_MAX;
     this.#framesPerSecondMax = options.framesPerSecondMax ?? FRAMES_PER_SECOND_MAX;
     this.#unfinishedBytesMax = options.unfinishedBytesMax ?? UNFINISHED_BYTES_MAX;
-    this.#book = new PeerBook({ self: identity.id, clock: this.#clock, queue: options.queue ?? {} });
+    this.#book = new PeerBook({ self: identity.id, clock: this.#clock, queue: options.queue ?? {}, hasKinds });
     this.#port = new Port({
       clock: this.#clock,
       logger: this.#logger,
@@ -212,6 +227,7 @@ class TlsNode implements TlsTransport {
 
   #accept(socket: Socket): void {
     const secure = new TLSSocket(socket, {
+      ...this.#alpn,
       isServer: true,
       secureContext: this.#context,
       requestCert: true,
@@ -226,6 +242,7 @@ class TlsNode implements TlsTransport {
       direction,
       clock: this.#clock,
       genesis: this.#genesis,
+      versions: this.#versions,
       times: this.#times,
       messageBytesMax: this.#messageBytesMax,
       framesPerSecondMax: this.#framesPerSecondMax,
@@ -281,6 +298,7 @@ class TlsNode implements TlsTransport {
     }
     const { kind, host, port } = parseAddress(peer.address);
     const target: ConnectionOptions & TcpNetConnectOpts = {
+      ...this.#alpn,
       host,
       port,
       family: kind === "ip6" ? 6 : 4,

@@ -44,7 +44,7 @@ export type Priority = "vote" | "block" | "bulk";
 export const PRIORITIES: readonly Priority[] = ["vote", "block", "bulk"];
 
 /** Why a message was not accepted. */
-export type DropReason = "unknown-peer" | "not-connected" | "too-large" | "queue-full" | "closed";
+export type DropReason = "unknown-peer" | "not-connected" | "not-understood" | "too-large" | "queue-full" | "closed";
 
 /** An accepted message is only queued locally. It is lost if the connection closes. */
 export type SendResult = { readonly accepted: true } | { readonly accepted: false; readonly reason: DropReason };
@@ -90,11 +90,25 @@ export type Offence =
   | "unrequested"
   | "slow-answer";
 
+/** What a node says about itself when it connects. */
+export interface Versions {
+  readonly software: string;
+  /** The newest protocol version that it can run. */
+  readonly protocol: number;
+  /** It understands the messages whose first byte is below this number. */
+  readonly kinds: number;
+}
+
+/** The first release says nothing about itself, and is the only one that does not. */
+export const FIRST_RELEASE: Versions = { software: "0.1.0", protocol: 1, kinds: 7 };
+
 export interface PeerStatus {
   readonly id: PeerId;
   readonly address: string | null;
   readonly connected: boolean;
   readonly lastDisconnect: DisconnectReason | null;
+  /** Absent while the peer is not connected, and for the first release. */
+  readonly versions?: Versions;
 }
 
 /** `setPeers` was called with an invalid set, and the previous one still applies. */
