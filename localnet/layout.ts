@@ -4,6 +4,7 @@ import { join, resolve } from "node:path";
 
 import { readSecretFile } from "../src/base/program/secretFile.ts";
 import { writeFileDurably } from "../src/base/storage/durableFile.ts";
+import { checkFolderFormat } from "../src/base/storage/format.ts";
 import { readClusterFile } from "../src/l1/deployment/clusterFile.ts";
 import type * as ClusterConfig from "../src/protocol/ClusterConfig.ts";
 import { CLUSTER_NAME } from "./localCluster.ts";
@@ -24,6 +25,7 @@ export interface Layout {
 
 export function createLayout(dataDir: string | undefined): Layout {
   const root = dataDir === undefined ? mkdtempSync(join(tmpdir(), "crema-")) : resolve(dataDir);
+  checkFolderFormat({ name: "the local network", version: 1 }, root);
   mkdirSync(join(root, "logs"), { recursive: true });
   chmodSync(root, 0o700);
   return {

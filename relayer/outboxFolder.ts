@@ -7,6 +7,7 @@ import { ExpectedError } from "../src/base/runtime/exitCode.ts";
 import type { Logger } from "../src/base/runtime/logger.ts";
 import { retry, type Backoff } from "../src/base/runtime/retry.ts";
 import type { Unlock } from "../src/base/storage/fileSystem.ts";
+import { checkFolderFormat } from "../src/base/storage/format.ts";
 import { FolderInUseError, lockFolder } from "./backends/folderLock.ts";
 import { discard, isShortage } from "./discard.ts";
 import { KeyInUseError, openLevelStore, type LevelStore } from "./tx/levelStore.ts";
@@ -44,6 +45,7 @@ export function openOutboxFolder(options: OutboxFolderOptions): Promise<LevelSto
 }
 
 async function openLocked({ folder, logger }: OutboxFolderOptions): Promise<LevelStore> {
+  checkFolderFormat({ name: "the relayer's outbox", version: 1 }, folder);
   if (statSync(dirname(folder), { throwIfNoEntry: false })?.isFile() === true) discard(dirname(folder));
   const unlock = await lockOutbox(folder);
   let store: LevelStore | undefined;

@@ -1,4 +1,5 @@
 import { accessSync, constants, mkdirSync } from "node:fs";
+import { join } from "node:path";
 
 import { ConfigError } from "../src/base/config/configTable.ts";
 import type { Warn } from "../src/base/config/warnings.ts";
@@ -7,7 +8,9 @@ import { codeOf, messageOf } from "../src/base/runtime/errors.ts";
 import { needsOperator } from "../src/base/runtime/exitCode.ts";
 import type { Logger } from "../src/base/runtime/logger.ts";
 import { systemRandom } from "../src/base/runtime/random.ts";
+import { checkFileFormat, checkFolderFormat } from "../src/base/storage/format.ts";
 import { checkContracts } from "../src/l1/deployment/contractCheck.ts";
+import { EVENT_FILE_FORMAT } from "../src/l1/follower/eventFile.ts";
 import { combineRelayers } from "./allChains.ts";
 import { addRemotes, createPorts, type Ports, type RemotePart } from "./assemble.ts";
 import { openBackend } from "./backends/open.ts";
@@ -159,6 +162,8 @@ async function connect(config: RelayerConfig, metrics: Metrics, logger: Logger):
 }
 
 function makeDataDir({ dataDir }: RelayerConfig): void {
+  checkFolderFormat({ name: "the relayer's data directory", version: 1 }, dataDir);
+  checkFileFormat(EVENT_FILE_FORMAT, join(dataDir, "l1-events"));
   try {
     mkdirSync(dataDir, { recursive: true, mode: 0o700 });
     accessSync(dataDir, constants.W_OK);

@@ -2,6 +2,7 @@ import { join } from "node:path";
 
 import { codeOf } from "../../src/base/runtime/errors.ts";
 import type { Logger } from "../../src/base/runtime/logger.ts";
+import { checkFolderFormat } from "../../src/base/storage/format.ts";
 import { BackendError, BackendUnavailableError, type BackendKind, type QueueBackend } from "./backend.ts";
 import { repairingJobs } from "./damagedJobs.ts";
 import { lockFolder } from "./folderLock.ts";
@@ -43,6 +44,7 @@ export async function openBackend(choice: BackendChoice, logger: Logger): Promis
 
 /** Opens a backend whose folder only one process may use. */
 async function whileLocked(folder: string, open: () => Promise<QueueBackend>): Promise<QueueBackend> {
+  checkFolderFormat({ name: "the relayer's queue", version: 1 }, folder);
   const unlock = await lockFolder(folder);
   try {
     const backend = await open();

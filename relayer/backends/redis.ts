@@ -2,9 +2,11 @@ import { Queue, Worker } from "bullmq";
 import { Redis, type RedisOptions } from "ioredis";
 
 import { systemClock } from "../../src/base/runtime/clock.ts";
+import { ExpectedError } from "../../src/base/runtime/exitCode.ts";
 import type { Logger } from "../../src/base/runtime/logger.ts";
 import { backoffMs, type Backoff } from "../../src/base/runtime/retry.ts";
 import { withTimeout } from "../../src/base/runtime/timeLimit.ts";
+import { checkFormat, type Format } from "../../src/base/storage/format.ts";
 import { BackendError, BackendUnavailableError, type BackendKind, type QueueBackend } from "./backend.ts";
 import { tlsFor } from "./redisTls.ts";
 import { parseSentinelUrl } from "./redisUrl.ts";
@@ -30,6 +32,10 @@ const PREFIX = "crema";
 const PROBE_KEY = `${PREFIX}:relayer:probe`;
 const PROBE_LIFE_MS = 1_000;
 
+/** FORMAT-1: the version of the jobs and outboxes that replicas share. Version 1 does not write it. */
+export const FORMAT_KEY = `${PREFIX}:relayer:format`;
+const FORMAT: Format = { name: "the relayer's data in Redis", version: 1 };
+
 /**
  * BullMQ on Redis or Valkey. Producers and locks fail fast, because their callers retry anyway. Workers wait
  * indefinitely. `target` is a URL or the path of a Unix socket.
@@ -50,6 +56,7 @@ export async function redisBackend(kind: BackendKind, target: string, logger: Lo
   try {
     await ready(fast);
     await checkServer(fast, logger);
+    checkFormat(FORMAT, FORMAT_KEY, Number((await fast.get(FORMAT_KEY)) ?? 1));
     await ping();
   } catch (error) {
     fast.disconnect();
@@ -129,9 +136,7 @@ function ready(connection: Redis): Promise<void> {
 
 /** Translates a Redis or Sentinel error into one that an operator can act on. */
 function toBackendError(error: unknown): unknown {
-  if (!(error instanceof Error) || error instanceof BackendError || error instanceof BackendUnavailableError) {
-    return error;
-  }
+  if (!(error instanceof Error) || error instanceof ExpectedError) return error;
   const { message } = error;
   if (/NOAUTH/.test(message)) return new BackendError("REDIS_URL lacks a password that Redis or Sentinel requires");
   if (/WRONGPASS|NOPERM|invalid password/.test(message)) {

@@ -9,12 +9,15 @@ import { expectPresent } from "../base/runtime/assert.ts";
 import type { Logger } from "../base/runtime/logger.ts";
 import { openDiskStore } from "../base/storage/diskStore.ts";
 import { writeFileDurably } from "../base/storage/durableFile.ts";
+import { checkFolderFormat, type Format } from "../base/storage/format.ts";
 import { lockPath } from "../base/storage/lock.ts";
 import { put, type Store } from "../base/storage/store.ts";
 import { inspect, type Inspection } from "./inspection.ts";
 
 /** The market maker does not quote while this file exists. */
 export const LOSS_FILE = "RECORDS-LOST.txt";
+
+const FORMAT: Format = { name: "the market maker's store", version: 1 };
 
 export interface SwapStore extends Store {
   /** Undefined unless records may have been lost. Names the damage and the remedy. */
@@ -27,6 +30,7 @@ export interface SwapStore extends Store {
  * because a record too many is harmless.
  */
 export async function openSwapStore(dataDir: string, logger: Logger): Promise<SwapStore> {
+  for (const folder of [dataDir, join(dataDir, "mirror")]) checkFolderFormat(FORMAT, folder);
   await mkdir(dataDir, { recursive: true, mode: 0o700 });
   const unlock = await lockPath(join(dataDir, "in-use"));
   const stores: Store[] = [];

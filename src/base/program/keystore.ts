@@ -9,6 +9,7 @@ import { warnOfInput } from "../config/warnings.ts";
 import { SetupError } from "../runtime/exitCode.ts";
 import type { Random } from "../runtime/random.ts";
 import type { FileSystem } from "../storage/fileSystem.ts";
+import { checkFormat } from "../storage/format.ts";
 import {
   doubtsAbout,
   eip2335Bytes,
@@ -201,6 +202,11 @@ function parse(text: string, path: string): Keystore {
   } catch {
     throw new KeystoreError("malformed", path, "not JSON");
   }
+  checkFormat(
+    { name: "the key file", version: 4 },
+    path,
+    z.object({ version: z.int() }).safeParse(value).data?.version ?? 0,
+  );
   const parsed = schema.safeParse(value);
   if (!parsed.success) throw new KeystoreError("malformed", path, z.prettifyError(parsed.error));
   return parsed.data;

@@ -2,6 +2,7 @@ import { assert } from "../runtime/assert.ts";
 import { messageOf } from "../runtime/errors.ts";
 import { Serial } from "../runtime/serial.ts";
 import { type FileHandle, type FileSystem, type Unlock } from "./fileSystem.ts";
+import { UnknownFormatError } from "./format.ts";
 import {
   durableAfter,
   encodeMark,
@@ -11,9 +12,11 @@ import {
   RECORD_BYTES_MAX,
   RECORD_HEADER_BYTES,
   scanSegment,
+  SEGMENT_FORMAT,
   SEGMENT_HEADER_BYTES,
   segmentFirstIndex,
   segmentName,
+  segmentVersion,
   type Scan,
   type ScannedRecord,
 } from "./writeAheadLogSegment.ts";
@@ -131,8 +134,8 @@ export class WriteAheadLog {
   }
 
   /**
-   * Opens or creates the log in a directory, and repairs a torn tail. Throws `WriteAheadLogCorruptError`, or
-   * `FileSystemError` with `locked` if another process has it open.
+   * Opens or creates the log in a directory, and repairs a torn tail. Throws `WriteAheadLogCorruptError`,
+   * `UnknownFormatError`, or `FileSystemError` with `locked` if another process has it open.
    */
   static async open(
     fileSystem: FileSystem,
@@ -350,6 +353,7 @@ async function openSegments(fileSystem: FileSystem, directory: string): Promise<
     const firstIndex = segmentFirstIndex(name);
     if (firstIndex !== undefined) segments.push({ firstIndex, name });
   }
+  for (const { name } of segments) await checkVersion(fileSystem, `${directory}/${name}`);
   const last = segments.at(-1);
   if (last === undefined) {
     const segment = { firstIndex: 0, name: segmentName(0) };
@@ -365,6 +369,17 @@ async function openSegments(fileSystem: FileSystem, directory: string): Promise<
   if (last.firstIndex !== nextIndex) throw gapBefore(directory, last, nextIndex);
   const opened = await repairLastSegment(fileSystem, directory, last);
   return { ...opened, segments, recovery: { firstIndex, nextIndex: opened.nextIndex, tornBytes: opened.tornBytes } };
+}
+
+/** FORMAT-2: the records of another version would look like a torn write or like damage, and be removed. */
+async function checkVersion(fileSystem: FileSystem, path: string): Promise<void> {
+  const handle = await fileSystem.open(path, "read");
+  try {
+    const version = segmentVersion(await handle.read(0, SEGMENT_HEADER_BYTES)) ?? SEGMENT_FORMAT.version;
+    if (version !== SEGMENT_FORMAT.version) throw new UnknownFormatError(SEGMENT_FORMAT, path, version);
+  } finally {
+    await handle.close();
+  }
 }
 
 function damagedRecord(path: string, { end, nextIndex }: Scan): WriteAheadLogCorruptError {

@@ -1,5 +1,7 @@
 import { crc32 } from "node:zlib";
 
+import type { Format } from "./format.ts";
+
 /**
  * The format of a segment, which is a file of the write-ahead log. It has a header, and then records.
  *
@@ -18,7 +20,7 @@ export const RECORD_HEADER_BYTES = 32;
 export const RECORD_BYTES_MAX = 40 * 1024 * 1024;
 
 const SEGMENT_MAGIC = Buffer.from("CREMAWAL", "ascii");
-const SEGMENT_VERSION = 1;
+export const SEGMENT_FORMAT: Format = { name: "the write-ahead log", version: 1 };
 const RECORD_MAGIC = Buffer.from([0xc7, 0xe3, 0xa1, 0x5d]);
 const NAME = /^([0-9a-f]{16})\.wal$/;
 
@@ -39,7 +41,7 @@ export function segmentFirstIndex(name: string): number | undefined {
 export function encodeSegmentHeader(firstIndex: number): Uint8Array {
   const out = Buffer.alloc(SEGMENT_HEADER_BYTES);
   SEGMENT_MAGIC.copy(out, 0);
-  out.writeUInt32BE(SEGMENT_VERSION, 8);
+  out.writeUInt32BE(SEGMENT_FORMAT.version, 8);
   out.writeBigUInt64BE(BigInt(firstIndex), 12);
   out.writeUInt32BE(crc32(out.subarray(0, 20)), 20);
   return out;
@@ -51,6 +53,13 @@ export function hasSegmentHeader(file: Uint8Array, firstIndex: number): boolean 
     file.length >= SEGMENT_HEADER_BYTES &&
     Buffer.compare(file.subarray(0, SEGMENT_HEADER_BYTES), encodeSegmentHeader(firstIndex)) === 0
   );
+}
+
+/** The version in a header whose checksum is valid. All versions keep the magic, the version and the checksum in place. */
+export function segmentVersion(start: Uint8Array): number | undefined {
+  const header = Buffer.from(start.buffer, start.byteOffset, start.byteLength);
+  if (header.length < SEGMENT_HEADER_BYTES || SEGMENT_MAGIC.compare(header, 0, 8) !== 0) return undefined;
+  return crc32(header.subarray(0, 20)) === header.readUInt32BE(20) ? header.readUInt32BE(8) : undefined;
 }
 
 function encode(kind: number, index: number, syncedBelow: number, data: Uint8Array): Uint8Array {

@@ -1,6 +1,7 @@
 import { readFile, stat } from "node:fs/promises";
 
 import { keccakHash, toHash, type Hash } from "../../base/crypto/hash.ts";
+import { checkFileFormat, type Format } from "../../base/storage/format.ts";
 import { Height } from "../../protocol/scalars.ts";
 import type { AddressBook } from "../deployment/addressBook.ts";
 import { parseLog, type EventLog } from "../rpc/l1Data.ts";
@@ -26,13 +27,16 @@ export interface EventFile extends ReadBlock {
 /** Enough for about twenty years of daily committees with 100 members. */
 export const EVENT_FILE_BYTES_MAX = 64 * 1024 * 1024;
 
+export const EVENT_FILE_FORMAT: Format = { name: "the file of L1's events", version: 1 };
+
 export class EventFileError extends Error {
   override readonly name = "EventFileError";
 }
 
-/** Throws if the file cannot be read, is damaged, or belongs to other contracts. */
+/** Throws if the file cannot be read, is damaged, has a later format, or belongs to other contracts. */
 export async function readEventFile(file: string, book: AddressBook): Promise<EventFile> {
   requireSize((await stat(file)).size);
+  checkFileFormat(EVENT_FILE_FORMAT, file);
   // An editor or a download may have added a byte order mark, or changed the line ends.
   const [sum = "", body = ""] = (await readFile(file, "utf8")).split("\n", 2).map((line) => line.trim());
   if (sum !== checksum(book, body)) throw new EventFileError("it is damaged, or belongs to other contracts");

@@ -1,6 +1,7 @@
 import { equalBytes } from "../../base/codec/hex.ts";
 import { hashBytes, hashFromBytes, type Hash } from "../../base/crypto/hash.ts";
 import { assert, expectPresent } from "../../base/runtime/assert.ts";
+import { checkFormat } from "../../base/storage/format.ts";
 import type { BlockSummary, Extent, FinalizationQuery } from "../../protocol/api/history.ts";
 import type * as Certificate from "../../protocol/Certificate.ts";
 import type * as Committee from "../../protocol/Committee.ts";
@@ -17,8 +18,9 @@ import { IndexError, removeIndex } from "./indexFile.ts";
 import { EPOCHS_MAX, observed, type EpochRecord } from "./participation.ts";
 import { decodeSummary, encodeSummary, summaryOf } from "./summary.ts";
 
-/** The schema version. An index with a different version is rebuilt. */
+/** The schema version. An index with an earlier version is rebuilt, and one with a later version is refused. */
 const VERSION = 5;
+const VERSION_PLAUSIBLE_MAX = 1_000;
 /**
  * Transaction ids are random, so a commit writes almost one page per transaction. The archive therefore commits in
  * large batches. After a crash, it reads the missing blocks from the node again.
@@ -102,7 +104,7 @@ export class Archive {
     this.#tip = this.#database.get(blockIn, "SELECT * FROM blocks ORDER BY height DESC LIMIT 1");
   }
 
-  /** Opens the index, or starts an empty one if it is damaged or has another schema version. Throws `IndexError`. */
+  /** Opens the index, or starts an empty one if it is damaged or outdated. Throws `IndexError` and `UnknownFormatError`. */
   static open(path: string, options: ArchiveOptions = {}): Archive {
     try {
       return Archive.#openOnce(path, options);
@@ -117,7 +119,7 @@ export class Archive {
   static #openOnce(path: string, { onFailure }: ArchiveOptions): Archive {
     const database = new IndexDatabase(path);
     try {
-      prepareSchema(database);
+      prepareSchema(database, path);
       const archive = new Archive(database);
       if (onFailure !== undefined) database.onFailure(onFailure);
       return archive;
@@ -397,7 +399,11 @@ export class Archive {
 }
 
 /** Creates the tables of a new index, or checks those of an existing one. */
-function prepareSchema(database: IndexDatabase): void {
+function prepareSchema(database: IndexDatabase, path: string): void {
+  const version = database.get((row) => integerIn(row, "user_version"), "PRAGMA user_version");
+  // SQLite's header has no checksum, so a number that no release could have reached is damage.
+  if (Number(version) <= VERSION_PLAUSIBLE_MAX)
+    checkFormat({ name: "the gateway's index", version: VERSION }, path, Number(version));
   // Commits are not synced to disk. A power failure can lose the latest ones but cannot corrupt the file.
   database.exec("PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA cache_size = -16000");
   const tables = database.all((row) => row["name"], "SELECT name FROM sqlite_schema WHERE type = 'table'");
@@ -405,7 +411,6 @@ function prepareSchema(database: IndexDatabase): void {
     database.exec(`BEGIN; ${SCHEMA} COMMIT`);
     return;
   }
-  const version = database.get((row) => integerIn(row, "user_version"), "PRAGMA user_version");
   if (version !== BigInt(VERSION)) database.damaged(`it has schema version ${String(version)}`);
   const missing = TABLES.find((name) => !tables.includes(name));
   if (missing !== undefined) database.damaged(`the table ${missing} is missing`);

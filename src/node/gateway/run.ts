@@ -7,6 +7,7 @@ import { ConfigError } from "../../base/runtime/configError.ts";
 import { messageOf } from "../../base/runtime/errors.ts";
 import { EXIT_FAILURE } from "../../base/runtime/exitCode.ts";
 import { jsonLogger } from "../../base/runtime/logger.ts";
+import { UnknownFormatError } from "../../base/storage/format.ts";
 import { NodeChannel } from "./channel.ts";
 import { startGateway } from "./gateway.ts";
 import { IndexError, removeIndex } from "./indexFile.ts";
@@ -49,7 +50,9 @@ export async function runGateway(stream: Duplex): Promise<void> {
     exitAfter(CLOSE_MS);
     await gateway.close();
   } catch (error) {
-    await (error instanceof ConfigError ? node.notListening(error.problems.join("; ")) : fail(error));
+    if (error instanceof ConfigError) await node.notListening(error.problems.join("; "));
+    else if (error instanceof UnknownFormatError) await node.notListening(error.message);
+    else await fail(error);
   }
   exitNow();
 }

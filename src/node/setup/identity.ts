@@ -8,6 +8,7 @@ import type { Clock } from "../../base/runtime/clock.ts";
 import type { Logger } from "../../base/runtime/logger.ts";
 import type { Random } from "../../base/runtime/random.ts";
 import { FileSystemError } from "../../base/storage/fileSystem.ts";
+import { checkFolderFormat } from "../../base/storage/format.ts";
 import { nodeFileSystem } from "../../base/storage/nodeFileSystem.ts";
 import { ProtectionRecordError } from "../../base/storage/recordFiles.ts";
 import type { Domain } from "../../protocol/Domain.ts";
@@ -42,6 +43,7 @@ export async function openDirectory({
   if (keyDir === null) throw new ConfigError(["keyDir is missing: a validator needs keys (crema keygen)"]);
   if (keyPasswordFile === null)
     throw new ConfigError(["keyPasswordFile is missing: it is needed to decrypt the keys in keyDir"]);
+  checkFolderFormat({ name: "the key directory", version: 1 }, keyDir);
   const password = await configured("keyPasswordFile", readPasswordFile(keyPasswordFile));
   return { directory: keyDir, password };
 }

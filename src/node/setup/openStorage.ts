@@ -3,12 +3,14 @@ import { join } from "node:path";
 
 import type { Logger } from "../../base/runtime/logger.ts";
 import { openDiskStore } from "../../base/storage/diskStore.ts";
+import { checkFileFormat, checkFolderFormat } from "../../base/storage/format.ts";
 import { checkLevelDb } from "../../base/storage/levelDbCheck.ts";
 import { nodeFileSystem } from "../../base/storage/nodeFileSystem.ts";
 import { moveAside } from "../../base/storage/setAside.ts";
 import { StoreCorruptError, type Store } from "../../base/storage/store.ts";
 import { watchedStore } from "../../base/storage/watchedStore.ts";
 import { WriteAheadLog, WriteAheadLogCorruptError } from "../../base/storage/writeAheadLog.ts";
+import { EVENT_FILE_FORMAT } from "../../l1/follower/eventFile.ts";
 import { ChainStore } from "../chain/chainStore.ts";
 import { openPayloadFiles, type PayloadFiles } from "../chain/payloadFiles.ts";
 
@@ -26,6 +28,21 @@ const DAMAGED_FILE = join(BLOCKS_DIRECTORY, "DAMAGED");
 
 /** After a clean stop, only this much of the database is verified, so that an upgrade is quick however long the chain is. */
 export const CHECKED_BYTES_MAX = 256 * 1024 * 1024;
+
+/** The folders that can get a format marker. Each can change its format without the others. */
+const FOLDERS = {
+  "": "the node's data directory",
+  [CHAIN_DIRECTORY]: "the chain's directory",
+  [BLOCKS_DIRECTORY]: "the block store",
+  [PAYLOADS_DIRECTORY]: "the store of payloads",
+  [JOURNAL_DIRECTORY]: "the vote journal",
+};
+
+/** FORMAT-1: looks at all stores at once, so that none is repaired before another is refused. */
+function checkFormats(dataDir: string): void {
+  for (const [folder, name] of Object.entries(FOLDERS)) checkFolderFormat({ name, version: 1 }, join(dataDir, folder));
+  checkFileFormat(EVENT_FILE_FORMAT, join(dataDir, "l1-events"));
+}
 
 export function isDatabaseDamage(error: unknown): error is StoreCorruptError {
   return error instanceof StoreCorruptError;
@@ -51,6 +68,7 @@ export interface OpenedChain {
  * changing the files while they are verified.
  */
 export async function openChain(dataDir: string, logger: Logger): Promise<OpenedChain> {
+  checkFormats(dataDir);
   try {
     await checkFiles(dataDir, logger);
     return await openAndCheck(dataDir, logger);
@@ -109,6 +127,7 @@ async function openBlocks(dataDir: string, logger: Logger): Promise<Store> {
  * the signing record prevents conflicting votes.
  */
 export async function openJournal(dataDir: string, logger: Logger): Promise<WriteAheadLog> {
+  checkFormats(dataDir);
   const path = join(dataDir, JOURNAL_DIRECTORY);
   try {
     if (isFile(path)) throw new WriteAheadLogCorruptError(path, 0, "it is not a directory");

@@ -5,6 +5,7 @@ import { hexText } from "../../base/codec/schemas.ts";
 import { PUBLIC_KEY_BYTES } from "../../base/crypto/bls.ts";
 import { toHash } from "../../base/crypto/hash.ts";
 import type { FileSystem } from "../../base/storage/fileSystem.ts";
+import { checkFormat, type Format } from "../../base/storage/format.ts";
 import { ProtectionRecordError } from "../../base/storage/recordFiles.ts";
 import { Epoch, U64_MAX } from "../../protocol/scalars.ts";
 import { createProtectionRecord, openProtectionRecord, type ProtectedKey } from "./protectionRecord.ts";
@@ -31,12 +32,18 @@ const schema = z.object({
     .refine((value) => value <= U64_MAX, "must fit in uint64"),
 });
 
+const EXPORT_FORMAT: Format = { name: "the export", version: Number(FORMAT_VERSION) };
+const versioned = z.object({
+  format: z.string().regex(/^crema-[a-z-]{1,32}$/),
+  version: z.string().regex(/^\d{1,9}$/),
+});
+
 /** The file is not a valid export. */
 export class InterchangeError extends Error {
   override readonly name = "InterchangeError";
 }
 
-/** Parses JSON and validates it against `schema`. Throws `InterchangeError`. */
+/** Parses JSON and validates it against `schema`. Throws `InterchangeError` and `UnknownFormatError`. */
 export function parseJson<Schema extends z.ZodType>(schema: Schema, text: string, lengthMax: number): z.output<Schema> {
   if (text.length > lengthMax) {
     throw new InterchangeError(`${String(text.length)} characters exceed ${String(lengthMax)}`);
@@ -47,6 +54,8 @@ export function parseJson<Schema extends z.ZodType>(schema: Schema, text: string
   } catch {
     throw new InterchangeError("not JSON");
   }
+  const stated = versioned.safeParse(value).data;
+  if (stated !== undefined) checkFormat(EXPORT_FORMAT, stated.format, Number(stated.version));
   const parsed = schema.safeParse(value);
   if (!parsed.success) throw new InterchangeError(z.prettifyError(parsed.error));
   return parsed.data;

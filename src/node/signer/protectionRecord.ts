@@ -5,6 +5,7 @@ import { PUBLIC_KEY_BYTES } from "../../base/crypto/bls.ts";
 import { hashBytes, hashFromBytes, type Hash } from "../../base/crypto/hash.ts";
 import { messageOf } from "../../base/runtime/errors.ts";
 import type { FileSystem } from "../../base/storage/fileSystem.ts";
+import { checkFormat, UnknownFormatError, type Format } from "../../base/storage/format.ts";
 import {
   createRecordFiles,
   openRecordFiles,
@@ -27,7 +28,11 @@ import { fresh, note, VIEWS_MAX, type Disabled, type Protection } from "./slashi
 /** The log is compacted into a new snapshot after this many entries. */
 export const ENTRIES_BEFORE_SNAPSHOT = 2 * VIEWS_MAX;
 const LOG = { segmentBytes: 256 * 1024 };
-const FORMAT_VERSION = 1;
+/**
+ * FORMAT-3: the first release deletes a newest `.wal` file whose header it does not know, and ignores markers. A later layout
+ * must therefore first append a snapshot of its own version to this log, and keep its own files under other names.
+ */
+const FORMAT: Format = { name: "the signing record", version: 1 };
 const IDENTITY_BYTES_MAX = 128;
 const DISABLED: readonly Disabled[] = ["exported", "foreign-signature"];
 const ENTRIES = ["snapshot", "message"] as const;
@@ -46,7 +51,7 @@ export interface ProtectionRecord {
 
 function snapshot(state: Protection, identity: string): Uint8Array {
   const writer = new Writer();
-  writer.oneOf(ENTRIES, "snapshot").u8(FORMAT_VERSION);
+  writer.oneOf(ENTRIES, "snapshot").u8(FORMAT.version);
   writer.fixed(hashBytes(state.genesis), 32).fixed(state.publicKey, PUBLIC_KEY_BYTES);
   writer.bytes(Buffer.from(identity, "ascii"));
   writer.u64(state.floor.epoch).u64(state.floor.view).u64(state.votedEpoch);
@@ -57,9 +62,10 @@ function snapshot(state: Protection, identity: string): Uint8Array {
   return writer.finish();
 }
 
-function readSnapshot(reader: Reader): { state: Protection; identity: string } {
+function readSnapshot(reader: Reader, directory: string): { state: Protection; identity: string } {
   const version = reader.u8();
-  if (version !== FORMAT_VERSION) reader.refuse(`record format ${String(version)} is unknown`);
+  checkFormat(FORMAT, directory, version);
+  if (version !== FORMAT.version) reader.refuse(`record format ${String(version)} is unknown`);
   const state = fresh(hashFromBytes(reader.fixed(32)), reader.fixed(PUBLIC_KEY_BYTES));
   const identity = Buffer.from(reader.bytes(IDENTITY_BYTES_MAX)).toString("ascii");
   const floor = { epoch: Epoch(reader.u64()), view: View(reader.u64()) };
@@ -82,11 +88,11 @@ function entry(message: Evidence.Message): Uint8Array {
   return writer.finish();
 }
 
-function apply(known: Loaded | undefined, bytes: Uint8Array): Loaded | undefined {
+function apply(known: Loaded | undefined, bytes: Uint8Array, directory: string): Loaded | undefined {
   const reader = new Reader(bytes);
   let loaded: Loaded;
   if (reader.oneOf(ENTRIES) === "snapshot") {
-    loaded = { ...readSnapshot(reader), entries: 0 };
+    loaded = { ...readSnapshot(reader, directory), entries: 0 };
   } else {
     // The first snapshot already covers any messages that precede it.
     if (known === undefined) return undefined;
@@ -108,8 +114,10 @@ async function load(log: WriteAheadLog, directory: string): Promise<Loaded | und
   let loaded: Loaded | undefined;
   for await (const { index, data } of log.replay()) {
     try {
-      loaded = apply(loaded, data);
+      loaded = apply(loaded, data, directory);
     } catch (error) {
+      // A record that counts as corrupt may be replaced.
+      if (error instanceof UnknownFormatError) throw error;
       const reason = messageOf(error);
       throw new ProtectionRecordError("corrupt", directory, `entry ${String(index)}: ${reason}`);
     }
@@ -178,7 +186,7 @@ export async function createProtectionRecord(
   await createRecordFiles(fileSystem, directory, LOG, (identity) => snapshot(state, identity));
 }
 
-/** Opens the record of a key. Throws `ProtectionRecordError`. */
+/** Opens the record of a key. Throws `ProtectionRecordError` and `UnknownFormatError`. */
 export async function openProtectionRecord(
   fileSystem: FileSystem,
   directory: string,

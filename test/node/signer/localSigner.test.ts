@@ -279,7 +279,6 @@ describe("signer", () => {
     const bad = [
       "",
       "{}",
-      text.replace('"version": "1"', '"version": "2"'),
       text.replace('"closedEpoch": "0"', '"closedEpoch": "18446744073709551616"'),
       text.replace('"closedEpoch": "0"', '"closedEpoch": "-1"'),
       " ".repeat(INTERCHANGE_BYTES_MAX + 1),
