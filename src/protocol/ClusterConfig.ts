@@ -18,12 +18,40 @@ const MEBIBYTE = 1024 * 1024;
 export const PAYLOAD_BYTES_LIMIT = 32 * MEBIBYTE;
 const SHARDS_LIMIT = 255;
 
+/**
+ * UPGRADE-9: no rules can allow more than this, because the released SDK refuses more. Whatever is final, or may belong to
+ * another epoch, is decoded with these limits.
+ */
+export const LIMITS_MAX: BlockLimits = {
+  transactionBytesMax: 8 * MEBIBYTE,
+  transactionsMax: 100_000,
+  namespacesMax: 10_000,
+  payloadBytesMax: PAYLOAD_BYTES_LIMIT,
+};
+
+/** UPGRADE-10: from version 2, the largest record and the index must fit in a handover, beside a user's transaction. */
+export const LIMITS_MIN: BlockLimits = {
+  transactionBytesMax: 4_096,
+  transactionsMax: 4,
+  namespacesMax: 3,
+  payloadBytesMax: 8_192,
+};
+
+export const LIMIT_NAMES = [
+  "transactionBytesMax",
+  "transactionsMax",
+  "namespacesMax",
+  "payloadBytesMax",
+] as const satisfies readonly (keyof BlockLimits)[];
+
 const limitsSchema = z.strictObject({
-  transactionBytesMax: positive.max(8 * MEBIBYTE),
-  transactionsMax: positive.max(100_000),
-  namespacesMax: positive.max(10_000),
-  payloadBytesMax: positive.max(PAYLOAD_BYTES_LIMIT),
+  transactionBytesMax: positive.max(LIMITS_MAX.transactionBytesMax),
+  transactionsMax: positive.max(LIMITS_MAX.transactionsMax),
+  namespacesMax: positive.max(LIMITS_MAX.namespacesMax),
+  payloadBytesMax: positive.max(LIMITS_MAX.payloadBytesMax),
 });
+
+const hashText = z.string().regex(/^0x[0-9a-f]{64}$/, "expected 0x and 64 lower-case hexadecimal digits, in quotes");
 
 const l1FinalitySchema = z.discriminatedUnion("mode", [
   z.strictObject({ mode: z.literal("finalized") }),
@@ -33,7 +61,7 @@ const l1FinalitySchema = z.discriminatedUnion("mode", [
 /** Nodes keep the index of an epoch in memory, which takes up to 60 kB for each block. */
 export const EPOCH_LENGTH_MAX = 10_000;
 
-/** The settings that all nodes of a network share. Their hash is in genesis. */
+/** The settings with which all nodes of a network start. Their hash is in genesis, and `Rules` can replace some of them. */
 export const schema = z.strictObject({
   /** A human-readable name. */
   name: z.string().min(1).max(64),
@@ -70,6 +98,10 @@ export const schema = z.strictObject({
   /** FREE-1: the bandwidth for traffic without a lease, in the whole network. */
   freeBytesPerSecond: positive,
   limits: limitsSchema,
+  /** Starts the network at version 2, which the first release cannot run. Without this key, it starts at version 1. */
+  protocolVersion: z.literal(2, "expected 2; leave the key out to start at version 1").exactOptional(),
+  /** The network that this one continues, and the handover at which that network was retired. */
+  predecessor: z.strictObject({ genesisHash: hashText, height: positive, block: hashText }).exactOptional(),
 });
 
 export type ClusterConfig = Readonly<z.infer<typeof schema>>;
@@ -91,12 +123,23 @@ export function parse(value: unknown): ClusterConfig {
   if (!result.success) {
     throw new ClusterConfigError(result.error.issues.map((issue) => `${issue.path.join(".")}: ${issue.message}`));
   }
-  const problems = relations(result.data);
+  const problems = [
+    ...relations(result.data),
+    ...(result.data.protocolVersion === 2 ? crampedLimits(result.data) : []),
+  ];
   if (problems.length > 0) throw new ClusterConfigError(problems);
   return result.data;
 }
 
-function relations(config: ClusterConfig): string[] {
+/** UPGRADE-10: names the limits that leave no room for a handover's record. */
+export function crampedLimits({ limits }: Pick<ClusterConfig, "limits">): string[] {
+  return LIMIT_NAMES.filter((name) => limits[name] < LIMITS_MIN[name]).map(
+    (name) => `limits.${name} must be at least ${String(LIMITS_MIN[name])}, or a handover has no room for its record`,
+  );
+}
+
+/** Names the settings that contradict each other. */
+export function relations(config: ClusterConfig): string[] {
   const rules: readonly (readonly [boolean, string])[] = [
     [config.emptyBlockDelayMs < config.deltaMs, "emptyBlockDelayMs must be shorter than deltaMs, or idle views fail"],
     [config.timeoutMaxMs >= 3 * config.deltaMs, "timeoutMaxMs must not be below the advance timer 3 · deltaMs"],

@@ -23,6 +23,7 @@ import * as Vote from "../../src/protocol/Vote.ts";
 import { certificateOf } from "../support/certificateOf.ts";
 import { seededRandom } from "../support/seededRandom.ts";
 import * as rollup from "./rollup.ts";
+import { attendances, handoverRecords, upgrades } from "./upgrades.ts";
 
 /** One row: the value, and everything that is derived from it. */
 export type Vector = Readonly<Record<string, unknown>>;
@@ -212,6 +213,9 @@ export function vectorFiles(): Readonly<Record<string, readonly Vector[]>> {
     certificate: certificates(),
     history: histories(),
     handoverIndex: handoverIndexes(),
+    upgrade: upgrades(DOMAIN),
+    handoverRecord: handoverRecords(),
+    attendance: attendances(),
     payload: payloads(),
     statement: rollup.statements(),
     withSequencer: rollup.withSequencer(),
