@@ -8,6 +8,7 @@ import { checkNothingWasLost, checkServed, runReleasedNetwork, upgradeNetwork, t
 import { checkOpProxies, checkOpSigner } from "./opServices.ts";
 import { checkRelayer, drainNetworkRelayer, QUEUES } from "./relayer.ts";
 import { confirmNewTransaction, confirmOldTransactions, makeEveryRequest, readOldChain } from "./releasedSdk.ts";
+import { checkRollback } from "./rollback.ts";
 import { checkSidecar } from "./sidecar.ts";
 import type { Stage } from "./stage.ts";
 
@@ -40,6 +41,7 @@ async function checkPrograms(checks: Checks, stage: Stage): Promise<void> {
     await checks.run("op-signer keeps its key and signing record", () => checkOpSigner(stage));
     await checks.run("op-tags and op-order keep their endpoint", () => checkOpProxies(stage));
     await checks.run("exported validator keys can be imported", () => checkKeyExport(stage));
+    await checks.run("the release refuses a later signing record, and leaves it whole", () => checkRollback(stage));
   };
   // The market maker needs the network's relayer, and the relayers under test need it to stop.
   const onL1 = async (): Promise<void> => {
