@@ -5,6 +5,7 @@ import { readAddressBook } from "../../l1/deployment/addressBook.ts";
 import { checkDeployment, genesisDate, inspectClusterFile, quotedName } from "../../l1/deployment/clusterFile.ts";
 import type { ClusterConfig } from "../../protocol/ClusterConfig.ts";
 import * as Genesis from "../../protocol/Genesis.ts";
+import { FIRST_VERSION } from "../../protocol/Rules.ts";
 import { report, table, type ReportOptions } from "../output/report.ts";
 
 interface Options extends ReportOptions {
@@ -31,7 +32,7 @@ export function checkGenesis(options: Options): void {
 
 /** Lists every value that is in the genesis hash, with its unit. */
 function describeCluster(cluster: ClusterConfig): string {
-  const { name, l1Finality, shards, limits } = cluster;
+  const { name, l1Finality, shards, limits, predecessor } = cluster;
   const escaped = quotedName(name) === JSON.stringify(name) ? "" : ` = ${quotedName(name)}`;
   const layouts = shards.map((row) => `${String(row.shards)} for up to ${String(row.members)} members`);
   const rows: Record<Exclude<keyof ClusterConfig, "limits"> | `limits.${keyof typeof limits}`, string> = {
@@ -39,6 +40,11 @@ function describeCluster(cluster: ClusterConfig): string {
     l1ChainId: String(cluster.l1ChainId),
     genesisTimeMs: `${genesisDate(cluster.genesisTimeMs)} (${String(cluster.genesisTimeMs)} ms since 1970)`,
     epochLength: count(cluster.epochLength, "blocks"),
+    protocolVersion: String(cluster.protocolVersion ?? FIRST_VERSION),
+    predecessor:
+      predecessor === undefined
+        ? "none"
+        : `block ${String(predecessor.height)} (${predecessor.block}) of genesis ${predecessor.genesisHash}`,
     deltaMs: count(cluster.deltaMs, "ms"),
     emptyBlockDelayMs: count(cluster.emptyBlockDelayMs, "ms"),
     timeoutGrowthPercent: `${String(cluster.timeoutGrowthPercent)}%`,

@@ -17,6 +17,7 @@ import { checkDeployment, readClusterFile } from "../../l1/deployment/clusterFil
 import * as Scalar from "../../protocol/api/scalars.ts";
 import * as Genesis from "../../protocol/Genesis.ts";
 import type { Resume } from "../../protocol/Resume.ts";
+import type { Upgrade } from "../../protocol/Upgrade.ts";
 import { listenForNodes, type SignerListener } from "../signer/signerAddress.ts";
 import { SignerService } from "../signer/signerService.ts";
 import { openOwnKeys, readSignerAddress } from "./identity.ts";
@@ -39,6 +40,7 @@ export async function runSigner(config: SignerConfig, logger: Logger, signal: Ab
     keys,
     genesis,
     isAllowed: (resume) => Promise.resolve(isAllowed(config.keyDir ?? "", resume, logger)),
+    isUpgradeAllowed: (upgrade) => isUpgradeAllowed(config.keyDir ?? "", upgrade, logger),
     onFatal: (error) => failed.reject(toError(error)),
   });
   let listener: SignerListener | undefined;
@@ -81,14 +83,32 @@ export function allowResume(keyDirectory: string, request: z.input<typeof allowe
 }
 
 function isAllowed(keyDirectory: string, { epoch, block, committee }: Resume, logger: Logger): boolean {
-  const path = join(keyDirectory, ALLOWED_RESUME);
-  if (!existsSync(path)) return false;
+  const found = readAllowed(join(keyDirectory, ALLOWED_RESUME), allowed, "resume", logger);
+  return found?.epoch === epoch && found.block === block && found.committee === committee;
+}
+
+/** The file in the key directory with the upgrade that the operator has allowed. */
+const ALLOWED_UPGRADE = "allowed-upgrade.json";
+const allowedUpgrade = z.object({ number: Scalar.uint64, rulesHash: Scalar.hash });
+
+/** SIGN-15: authorizes the signer to sign an upgrade, replacing any earlier authorization. */
+export function allowUpgrade(keyDirectory: string, upgrade: Upgrade): void {
+  const text = `${JSON.stringify(z.encode(allowedUpgrade, upgrade))}\n`;
+  writeFileDurably(join(keyDirectory, ALLOWED_UPGRADE), text, { mode: 0o600 });
+}
+
+export function isUpgradeAllowed(keyDirectory: string, { number, rulesHash }: Upgrade, logger: Logger): boolean {
+  const found = readAllowed(join(keyDirectory, ALLOWED_UPGRADE), allowedUpgrade, "upgrade", logger);
+  return found?.number === number && found.rulesHash === rulesHash;
+}
+
+function readAllowed<T>(path: string, schema: z.ZodType<T>, what: string, logger: Logger): T | undefined {
+  if (!existsSync(path)) return undefined;
   try {
-    const found = allowed.parse(JSON.parse(readFileSync(path, "utf8")));
-    return found.epoch === epoch && found.block === block && found.committee === committee;
+    return schema.parse(JSON.parse(readFileSync(path, "utf8")));
   } catch (error) {
     // The file may belong to another user, for example root.
-    logger.error("cannot read the allowed resume", { path, error });
-    return false;
+    logger.error(`cannot read the allowed ${what}`, { path, error });
+    return undefined;
   }
 }

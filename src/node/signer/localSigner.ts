@@ -4,6 +4,7 @@ import type { FileSystem } from "../../base/storage/fileSystem.ts";
 import type { Domain } from "../../protocol/Domain.ts";
 import type * as Evidence from "../../protocol/Evidence.ts";
 import * as Resume from "../../protocol/Resume.ts";
+import * as Upgrade from "../../protocol/Upgrade.ts";
 import * as Vote from "../../protocol/Vote.ts";
 import { openProtectionRecord, type ProtectionRecord } from "./protectionRecord.ts";
 import type { Signer } from "./signer.ts";
@@ -51,6 +52,12 @@ function operations(record: ProtectionRecord, options: LocalSignerOptions): Omit
       if (mayHaveSigned(state, message)) await record.sync();
       else await record.add(message);
       return { ok: true, signature: options.bls.sign(options.secretKey, digest(message)) };
+    },
+    signUpgrade: (upgrade) => {
+      // SIGN-8: a key that has moved, or is in use elsewhere, signs nothing here.
+      if (state.disabled !== undefined) return Promise.resolve({ ok: false, refusal: { code: "disabled" } });
+      const signature = options.bls.sign(options.secretKey, Upgrade.digest(upgrade, options.domain));
+      return Promise.resolve({ ok: true, signature });
     },
     state: () => state,
     refusalIn: (epoch) => epochRefusal(state, epoch),

@@ -10,6 +10,7 @@ import {
   decodeResponse,
   encodeRequest,
   REQUESTS_MAX,
+  UPGRADES_SUFFIX,
   type KeyState,
   type Link,
   type LinkEvents,
@@ -62,6 +63,8 @@ export class RemoteKeys implements VotingKeys {
   #number = 0;
   #heardMs = -Infinity;
   #isNamedActive = false;
+  /** Known only for the current connection, because the signer may have been rolled back. */
+  #signsUpgrades: boolean | undefined;
   /** Why the last connection ended. */
   #reason: string | undefined;
   #lastState = "";
@@ -70,7 +73,7 @@ export class RemoteKeys implements VotingKeys {
 
   constructor(ports: RemoteKeysPorts) {
     this.#ports = ports;
-    this.#node = toHex(ports.random.bytes(8)).slice(2);
+    this.#node = toHex(ports.random.bytes(8)).slice(2) + UPGRADES_SUFFIX;
     this.#connect();
   }
 
@@ -97,6 +100,7 @@ export class RemoteKeys implements VotingKeys {
       closed: (reason) => {
         this.#reason = reason;
         this.#link = undefined;
+        this.#signsUpgrades = undefined;
         this.#cancel();
         for (const answered of this.#inFlight.values()) answered(undefined);
         if (this.#isClosed) return;
@@ -137,8 +141,9 @@ export class RemoteKeys implements VotingKeys {
     this.#inFlight.get(response.number)?.(response);
   }
 
-  #learn({ isActive, keys }: Extract<Response, { type: "status" }>): void {
+  #learn({ isActive, keys, signsUpgrades = false }: Extract<Response, { type: "status" }>): void {
     this.#isNamedActive = isActive;
+    this.#signsUpgrades = signsUpgrades;
     for (const state of keys) {
       const key = keyHash(state.publicKey);
       const known = this.#keys.get(key);
@@ -174,6 +179,14 @@ export class RemoteKeys implements VotingKeys {
           this.#remember(nameOf(key, message));
           return { ok: true, signature: answer.signature };
         }
+        return { ok: false, refusal: answer?.type === "refused" ? answer : { code: "unreachable" } };
+      },
+      signUpgrade: async (upgrade) => {
+        const code = this.#signsUpgrades === undefined ? "unreachable" : unavailable();
+        if (code !== undefined) return { ok: false, refusal: { code } };
+        if (this.#signsUpgrades === false) return { ok: false, refusal: { code: "outdated" } };
+        const answer = await this.#ask({ type: "sign-upgrade", key, upgrade });
+        if (answer?.type === "signed") return { ok: true, signature: answer.signature };
         return { ok: false, refusal: answer?.type === "refused" ? answer : { code: "unreachable" } };
       },
       refusalIn: (epoch) => {

@@ -15,6 +15,11 @@ import { VOTING_KEYS_MAX } from "./validatorKeys.ts";
 export const MESSAGE_BYTES_MAX = 16 * 1024;
 /** The maximum number of requests in flight per node. */
 export const REQUESTS_MAX = 64;
+/**
+ * SIGN-15: a node whose name ends like this knows about upgrades. The first release closes the connection on any field or
+ * request that it does not know, and the name is the only thing that it takes as it comes.
+ */
+export const UPGRADES_SUFFIX = "+upgrades";
 const NODE_NAME_MAX = 64;
 const DETAIL_MAX = 1024;
 
@@ -26,6 +31,12 @@ const request = z.discriminatedUnion("type", [
   /** The heartbeat, sent on connecting and then every second. A node picks a new name each time it starts. */
   z.strictObject({ type: z.literal("alive"), node: z.string().max(NODE_NAME_MAX), isReady: z.boolean() }),
   z.strictObject({ type: z.literal("sign"), number, key, message }),
+  z.strictObject({
+    type: z.literal("sign-upgrade"),
+    number,
+    key,
+    upgrade: z.strictObject({ number: Scalar.uint64, rulesHash: Scalar.hash }),
+  }),
   z.strictObject({ type: z.literal("observe"), number, key, message }),
   z.strictObject({ type: z.literal("confirm-epoch"), number, key, epoch: Scalar.epoch }),
 ]);
@@ -51,6 +62,8 @@ const response = z.discriminatedUnion("type", [
     /** Whether the receiver is the active node. */
     isActive: z.boolean(),
     keys: z.array(keyState).max(VOTING_KEYS_MAX),
+    /** Only for a node whose name has `UPGRADES_SUFFIX`. */
+    signsUpgrades: z.boolean().exactOptional(),
   }),
   z.object({ type: z.literal("signed"), number, signature: Scalar.fixedBytes(SIGNATURE_BYTES) }),
   z.object({

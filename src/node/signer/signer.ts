@@ -2,6 +2,7 @@ import { equalBytes } from "../../base/codec/hex.ts";
 import type * as Evidence from "../../protocol/Evidence.ts";
 import type { Resume } from "../../protocol/Resume.ts";
 import type { Epoch } from "../../protocol/scalars.ts";
+import type { Upgrade } from "../../protocol/Upgrade.ts";
 import type { Refusal } from "./slashingProtection.ts";
 
 export type SignResult =
@@ -12,7 +13,7 @@ export type SignResult =
 
 /**
  * Why there is no signature. `standby` means that another node of the validator is active, and `unconfirmed` that the operator has not
- * allowed this resume at the remote signer.
+ * allowed this resume or upgrade at the remote signer.
  */
 export type NoSignature = Refusal | { readonly code: "record-lost" | "unreachable" | "standby" | "unconfirmed" };
 
@@ -20,6 +21,9 @@ export const NO_SIGNATURE_CODES = [
   ...(["disabled", "awaits-peers", "closed-epoch", "below-floor", "contradiction"] as const),
   ...(["resumed-later", "voted-later", "record-lost", "unreachable", "standby", "unconfirmed"] as const),
 ] satisfies readonly NoSignature["code"][];
+
+/** `outdated` means that the remote signer runs the first release. */
+export type UpgradeSignResult = SignResult | { readonly ok: false; readonly refusal: { readonly code: "outdated" } };
 
 /**
  * Signs with a voting key. SIGN-1: it never produces a slashable pair of signatures, regardless of requests or crashes.
@@ -29,6 +33,8 @@ export interface Signer {
   readonly publicKey: Uint8Array;
   /** Rejects only if the record cannot be written, in which case the node must stop. */
   sign(message: Evidence.Message): Promise<SignResult>;
+  /** Consents to new rules. That is never an offence, so it is not in the signing record. */
+  signUpgrade?(upgrade: Upgrade): Promise<UpgradeSignResult>;
   /** Returns why the key refuses every message in `epoch`, or undefined if that depends on the message. */
   refusalIn(epoch: Epoch): NoSignature | undefined;
   /** The last resume that was signed, or may have been. SIGN-7: the key does not vote below its epoch. */

@@ -4,11 +4,13 @@ import type { Hash } from "../../base/crypto/hash.ts";
 import type { CancelTimer, Clock } from "../../base/runtime/clock.ts";
 import type { Logger } from "../../base/runtime/logger.ts";
 import type { Resume } from "../../protocol/Resume.ts";
+import type { Upgrade } from "../../protocol/Upgrade.ts";
 import type { LocalKey, LocalKeys } from "./localKeys.ts";
 import {
   decodeRequest,
   encodeResponse,
   REQUESTS_MAX,
+  UPGRADES_SUFFIX,
   type KeyState,
   type Link,
   type LinkEvents,
@@ -29,6 +31,8 @@ export interface SignerServicePorts {
   readonly genesis: Hash;
   /** Returns whether the operator has allowed this resume at the signer. */
   readonly isAllowed: (resume: Resume) => Promise<boolean>;
+  /** The same for an upgrade. Without this, none is allowed. */
+  readonly isUpgradeAllowed?: (upgrade: Upgrade) => boolean;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Called when the record cannot be written. */
@@ -185,6 +189,7 @@ export class SignerService {
       genesis,
       isActive: connected === this.#active,
       keys: keys.signers().map(stateOf),
+      ...(connected.node?.endsWith(UPGRADES_SUFFIX) === true && { signsUpgrades: true }),
     };
     connected.link.send(encodeResponse(response));
   }
@@ -202,6 +207,17 @@ export class SignerService {
       case "confirm-epoch":
         await signer.confirmEpoch(request.epoch);
         return { type: "noted", number, isKnown: true };
+      case "sign-upgrade": {
+        if (connected !== this.#active) return refused("standby", "another node is active");
+        // SIGN-15: a node may be compromised, so the operator must allow each upgrade at the signer.
+        const isAllowed = this.#ports.isUpgradeAllowed?.(request.upgrade) === true;
+        const result = isAllowed ? await signer.signUpgrade?.(request.upgrade) : undefined;
+        if (result === undefined)
+          return refused("unconfirmed", "allow it at the signer first: crema signer allow-upgrade");
+        if (!result.ok) return refused(signer.state() === undefined ? "record-lost" : "disabled", "");
+        this.#ports.logger.info("signed an upgrade", { ...request.upgrade });
+        return { type: "signed", number, signature: result.signature };
+      }
       case "sign": {
         const { message } = request;
         if (connected !== this.#active) return refused("standby", "another node is active");
