@@ -19,6 +19,17 @@ export const LISTED_MAX = 256;
 /** The length of the index transaction in a handover. */
 export const ENVELOPE_BYTES = Transaction.PLAIN_OVERHEAD_BYTES + 32;
 
+/**
+ * ATTEND-4: from version 2, the first block above each handover has this in the index's namespace. That is invalid under
+ * version 1, so it proves to L1 that version 2 is in force.
+ */
+export const VERSION_MARK = Transaction.plain(NAMESPACE, Uint8Array.of(2));
+
+/** With epochs of one block, there is no such height. */
+export function isMarkedAt(height: bigint, epochLength: bigint): boolean {
+  return height % epochLength === 1n;
+}
+
 /** A leaf for each published transaction, sorted by hash. */
 export interface Leaf {
   /** keccak256 of the data, without the envelope. Zero in the first leaf. */

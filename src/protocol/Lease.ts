@@ -13,6 +13,16 @@ export interface Lease {
   readonly untilMs: bigint;
 }
 
+/** UPGRADE-14: the id of the first lease that a `Leases` contract sells. The original contract has the number 0. */
+export function firstIdOf(contract: number): bigint {
+  return (BigInt(contract) << 32n) + 1n;
+}
+
+/** The number of the contract that has sold a lease. */
+export function contractOf(id: bigint): number {
+  return Number((id - 1n) >> 32n);
+}
+
 /** The chain id of anvil and Hardhat. No real network has it. */
 export const LOCAL_CHAIN_ID = 31_337;
 const LOCAL_CLUSTER_NAME = "crema-local";

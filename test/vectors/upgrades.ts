@@ -4,7 +4,7 @@ import * as Attendance from "../../src/protocol/Attendance.ts";
 import type { Domain } from "../../src/protocol/Domain.ts";
 import * as HandoverRecord from "../../src/protocol/HandoverRecord.ts";
 import * as Rules from "../../src/protocol/Rules.ts";
-import { CommitteeId, Height, ValidatorId } from "../../src/protocol/scalars.ts";
+import { CommitteeId, Height } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
 import * as Upgrade from "../../src/protocol/Upgrade.ts";
 
@@ -57,9 +57,9 @@ export function handoverRecords(): Row[] {
 
 export function attendances(): Row[] {
   const totals = [
-    { validator: ValidatorId(1n), led: 250, proposed: 249 },
-    { validator: ValidatorId(7n), led: 300, proposed: 0 },
-    { validator: ValidatorId(0xffff_ffffn), led: Attendance.COUNT_MAX, proposed: Attendance.COUNT_MAX },
+    { led: 250, produced: 249 },
+    { led: 300, produced: 0 },
+    { led: Attendance.COUNT_MAX, produced: Attendance.COUNT_MAX },
   ];
   return [totals.slice(0, 1), totals].map((value) => {
     const transaction = HandoverRecord.attendanceTransaction(value);

@@ -32,8 +32,11 @@ export interface UpgradeStatus {
   readonly signed: readonly SignedRules[];
 }
 
-/** Why a node does not sign rules, or does not take a signature for them. */
+/** Why a node does not sign rules. */
 export type UpgradeRefusal =
-  | { readonly code: "not-running" | "rules-unknown" | "not-a-member" | "bad-signature" | "too-many-signed" }
+  | { readonly code: "not-running" | "rules-unknown" | "no-signer" | "not-a-member" | "bad-signature" }
+  /** The key has signed four other rules with higher numbers or later dates, and none of them has expired. */
+  | { readonly code: "too-many-signed" }
+  | { readonly code: "signer-refused"; readonly refusal: string }
   | { readonly code: "unsupported-version"; readonly version: number; readonly versionMax: number }
   | { readonly code: "invalid-rules"; readonly problems: readonly string[] };

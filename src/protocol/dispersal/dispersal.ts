@@ -33,6 +33,7 @@ export interface ShardSet {
 
 /** Why a shard does not belong to a block. */
 export type ShardFault =
+  | { readonly code: "payload-too-large"; readonly given: number; readonly maximum: number }
   | { readonly code: "shard-number"; readonly given: number; readonly total: number }
   | { readonly code: "shard-length"; readonly given: number; readonly expected: number }
   | { readonly code: "shard-proof"; readonly index: number };
