@@ -6,10 +6,12 @@ import { Notifier } from "../../base/runtime/notifier.ts";
 import { Serial } from "../../base/runtime/serial.ts";
 import type * as Committee from "../../protocol/Committee.ts";
 import type { Lease } from "../../protocol/Lease.ts";
+import type { AddedLeases } from "../../protocol/Rules.ts";
 import { FIRST_COMMITTEE, NO_COMMITTEE, type CommitteeId } from "../../protocol/scalars.ts";
 import type { EndpointHealth } from "../rpc/endpoint.ts";
 import { unlessDropped } from "../rpc/history.ts";
 import { isL1Unavailable } from "../rpc/l1Errors.ts";
+import { AddedLeasesFollower } from "./addedLeases.ts";
 import { FinalizedState, type FinalizedStateOptions } from "./finalizedState.ts";
 import type { Anchor, AppliedResume, L1View, LightClientState, Position } from "./l1View.ts";
 import {
@@ -39,6 +41,7 @@ export interface L1FollowerOptions extends FinalizedStateOptions {
 export class L1Follower implements L1View {
   readonly #options: L1FollowerOptions;
   readonly #state: FinalizedState;
+  readonly #added: AddedLeasesFollower;
   readonly #listeners = new Set<() => void>();
   /** Hashes of older blocks. Nothing links them to the newest final block, so they are read again when that changes. */
   readonly #older = new Map<bigint, Hash>();
@@ -55,6 +58,7 @@ export class L1Follower implements L1View {
   constructor(options: L1FollowerOptions) {
     this.#options = options;
     this.#state = new FinalizedState(options);
+    this.#added = new AddedLeasesFollower(options.client, options.logger);
   }
 
   finalized(): Anchor | undefined {
@@ -119,6 +123,14 @@ export class L1Follower implements L1View {
     return this.#state.leases;
   }
 
+  followLeases(contracts: readonly AddedLeases[]): void {
+    this.#added.follow(contracts);
+  }
+
+  leasesOf(contract: AddedLeases): readonly Lease[] {
+    return this.#added.leasesOf(contract);
+  }
+
   resumes(): readonly AppliedResume[] {
     return this.#state.resumes;
   }
@@ -178,6 +190,8 @@ export class L1Follower implements L1View {
       const hasChanged = changed || fetched || !this.#reachable;
       [this.#reachable, this.#lastError] = [true, undefined];
       if (hasChanged) this.#announce();
+      const { block } = this.#state;
+      if (block !== undefined && (await this.#added.advance(block))) this.#announce();
       return true;
     } catch (error) {
       this.#report(error);

@@ -2,6 +2,7 @@ import type { Hash } from "../../base/crypto/hash.ts";
 import type * as Committee from "../../protocol/Committee.ts";
 import type { Lease } from "../../protocol/Lease.ts";
 import type { Resume } from "../../protocol/Resume.ts";
+import type { AddedLeases } from "../../protocol/Rules.ts";
 import type { CommitteeId, Height } from "../../protocol/scalars.ts";
 
 /** A final L1 block. */
@@ -49,8 +50,12 @@ export interface L1View {
   checkpoint(): Position | undefined;
   /** Whether the light client still trusts a committee. True until L1 has been read. */
   isTrusted(id: CommitteeId): boolean;
-  /** Current and future leases. */
+  /** The current and future leases of the original contract. */
   leases(): readonly Lease[];
+  /** Replaces the list of further `Leases` contracts to follow. A view without this method follows none. */
+  followLeases?(contracts: readonly AddedLeases[]): void;
+  /** The current and future leases of one of those contracts. */
+  leasesOf?(contract: AddedLeases): readonly Lease[];
   /** Applied resumes, the oldest first. */
   resumes(): readonly AppliedResume[];
   /** Calls `listener` whenever the view may have changed. Returns a function that unsubscribes it. */

@@ -42,6 +42,8 @@ export function settledL1(l1: L1View, clock: Clock, settleMs: number): L1View {
     checkpoint: () => l1.checkpoint(),
     isTrusted: (id) => l1.isTrusted(id),
     leases: () => l1.leases(),
+    followLeases: (contracts) => l1.followLeases?.(contracts),
+    leasesOf: (contract) => l1.leasesOf?.(contract) ?? [],
     resumes: () => l1.resumes(),
     onChange: (listener) => l1.onChange(listener),
   };
