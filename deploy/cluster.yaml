@@ -1,4 +1,5 @@
-# Settings shared by all nodes. None of this can be changed after deployment. Times in milliseconds, sizes in bytes.
+# Settings shared by all nodes. This file never changes after deployment, but five sixths of the weight can replace the
+# timeouts, the limits and the free lane (docs/spec/upgrades.md). Times in milliseconds, sizes in bytes.
 name: mainnet # part of the genesis hash, so letter case counts
 l1ChainId: 1 # Ethereum
 genesisTimeMs: null # enter the time of the deployment: date +%s000

@@ -84,7 +84,7 @@ async function startFour(transportSeeds: readonly number[] = [0x10, 0x11, 0x12, 
   );
   running.push(...cores);
   await Promise.all(cores.map((core) => core.start()));
-  return cores.map((core) => readable(core, config));
+  return cores.map((core) => readable(core));
 }
 
 function finalizedAt(node: ReadableNode, height: bigint): Promise<void> {

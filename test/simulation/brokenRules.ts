@@ -22,6 +22,7 @@ const HEADER_RULES = "src/protocol/consensus/headerRules.ts";
 const TIMER = "src/protocol/consensus/rules/onTimer.ts";
 const CERTIFICATES = "src/protocol/consensus/certificates.ts";
 const MAY_VOTE = "src/node/core/mayVote.ts";
+const STANDING = "src/protocol/upgrades/standing.ts";
 const QUORUM = "return (2n * total) / 3n + 1n;";
 
 /**
@@ -164,6 +165,34 @@ export const BROKEN_RULES: Readonly<Record<string, BrokenRule>> = {
     edits: [
       edit("src/node/engine/indexer.ts", "this.#tree.add(height, listed);", "this.#tree.add(Height(0n), listed);"),
     ],
+  },
+  "UPGRADE-2": {
+    why: "half of the weight can change the rules",
+    edits: [edit("src/protocol/Upgrade.ts", "return (5n * total + 5n) / 6n;", "return total / 2n;")],
+  },
+  "UPGRADE-4": {
+    why: "rules take effect before their date",
+    edits: [edit(STANDING, "handover.timestamp < BigInt(notBeforeMs) || ", "")],
+  },
+  "UPGRADE-5": {
+    why: "a handover is certified whatever its record says",
+    edits: [edit("src/node/engine/indexer.ts", "answer(isRecorded && given", "answer(given")],
+  },
+  "UPGRADE-6": {
+    why: "a record is believed without proof that version 1 has ended",
+    edits: [edit(STANDING, "const isRequired = Rules.hasRecords((earlier ?? unchanged).rules);", "const isRequired = true;")],
+  },
+  "UPGRADE-8": {
+    why: "a node that restarts does not believe the last record",
+    edits: [edit(STANDING, "if (height === GENESIS_HEIGHT || height >= later.height) return false;", "return false;")],
+  },
+  "UPGRADE-12": {
+    why: "a node votes under rules that it cannot run",
+    edits: [edit("src/node/rules/ruleKeeper.ts", " && this.current.rules.version <= this.#ports.versionMax", "")],
+  },
+  "ATTEND-1": {
+    why: "failed views are not counted",
+    edits: [edit("src/protocol/Attendance.ts", "let view = parentView + 1n;", "let view = viewNumber;")],
   },
   "DA-11": {
     why: "payloads are not served to nodes that could not rebuild them",

@@ -44,7 +44,7 @@ function committeesOf(random: Random, first: Weights, reserve: number): bigint[]
 }
 
 /** Whether these seats together stay below a third in every committee. */
-function isBelowThird(plans: readonly (readonly bigint[])[], chosen: ReadonlySet<number>): boolean {
+export function isBelowThird(plans: readonly (readonly bigint[])[], chosen: ReadonlySet<number>): boolean {
   const rounds = plans[0]?.length ?? 0;
   for (let round = 0; round < rounds; round++) {
     const weigh = (filter: (index: number) => boolean): bigint =>

@@ -25,7 +25,7 @@ export function pick<T>(random: Random, items: readonly T[]): T | undefined {
   return items[below(random, items.length)];
 }
 
-function count(counts: FaultCounts, fault: string, by = 1): void {
+export function count(counts: FaultCounts, fault: string, by = 1): void {
   counts[fault] = (counts[fault] ?? 0) + by;
 }
 
@@ -71,7 +71,7 @@ const crashAfterCertifying: Fault = (world, plan, random, counts) => {
   };
 };
 
-function bringDown(machine: Machine, world: World, plan: FaultPlan, random: Random, counts: FaultCounts): void {
+export function bringDown(machine: Machine, world: World, plan: FaultPlan, random: Random, counts: FaultCounts): void {
   const { lost, torn } = machine.crash();
   count(counts, "crashes");
   count(counts, "lostWrites", lost);

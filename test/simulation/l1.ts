@@ -2,6 +2,7 @@ import { hashBytes, keccakHash, type Hash } from "../../src/base/crypto/hash.ts"
 import type { Anchor, AppliedResume, L1View, LightClientState, Position } from "../../src/l1/follower/l1View.ts";
 import type { Committee } from "../../src/protocol/Committee.ts";
 import type { Lease } from "../../src/protocol/Lease.ts";
+import type { AddedLeases } from "../../src/protocol/Rules.ts";
 import { CommitteeId } from "../../src/protocol/scalars.ts";
 import type { Scheduler } from "./virtualTime.ts";
 
@@ -29,6 +30,8 @@ export class SimulatedL1 {
   trustedFrom = 1n;
   readonly resumes: AppliedResume[] = [];
   leases: readonly Lease[] = [];
+  /** The leases of further contracts, by address. */
+  readonly addedLeases = new Map<string, readonly Lease[]>();
 
   constructor(scheduler: Scheduler) {
     this.#scheduler = scheduler;
@@ -114,6 +117,8 @@ export class NodeL1View implements L1View {
   isHasty = false;
   /** Called whenever a running process is shown the light client, whether or not it looks. */
   onShown: ((client: ClientState) => void) | undefined;
+  /** The addresses of the further `Leases` contracts that the node has asked for. */
+  followed: readonly string[] = [];
   readonly #seen = new Map<CommitteeId, Committee>();
 
   constructor(l1: SimulatedL1, lagMs: number) {
@@ -190,6 +195,14 @@ export class NodeL1View implements L1View {
 
   leases(): readonly Lease[] {
     return this.#l1.leases;
+  }
+
+  followLeases(contracts: readonly AddedLeases[]): void {
+    this.followed = contracts.map(({ address }) => address);
+  }
+
+  leasesOf({ address }: AddedLeases): readonly Lease[] {
+    return this.followed.includes(address) ? (this.#l1.addedLeases.get(address) ?? []) : [];
   }
 
   resumes(): readonly AppliedResume[] {

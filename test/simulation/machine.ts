@@ -5,6 +5,7 @@ import { silentLogger, type Logger } from "../../src/base/runtime/logger.ts";
 import type { Random } from "../../src/base/runtime/random.ts";
 import { WriteAheadLog } from "../../src/base/storage/writeAheadLog.ts";
 import { Core } from "../../src/node/core/core.ts";
+import { KINDS } from "../../src/node/mesh/message.ts";
 import type { PeerId, Transport } from "../../src/node/network/transport.ts";
 import { openLocalSigner } from "../../src/node/signer/localSigner.ts";
 import { createProtectionRecord } from "../../src/node/signer/protectionRecord.ts";
@@ -14,10 +15,12 @@ import type { Source } from "../../src/node/sync/fetcher.ts";
 import type { ClusterConfig } from "../../src/protocol/ClusterConfig.ts";
 import type { Domain } from "../../src/protocol/Domain.ts";
 import * as Resume from "../../src/protocol/Resume.ts";
+import * as Rules from "../../src/protocol/Rules.ts";
 import * as Vote from "../../src/protocol/Vote.ts";
 import { oneKey } from "../node/engine/support/plainSigner.ts";
 import { readable, type ReadableNode } from "../support/readable.ts";
 import { Disk, processFileSystem, processPayloads, processStore } from "./disk.ts";
+import { releasedBls, releasedStore, releasedTransport } from "./firstRelease.ts";
 import type { NodeL1View } from "./l1.ts";
 import type { Network } from "./network.ts";
 import { metered, ModelledThread } from "./thread.ts";
@@ -43,6 +46,8 @@ export interface MachineOptions {
   readonly tamper?: (transport: Transport) => Transport;
   /** Its side of a partition. */
   readonly side?: string;
+  /** The digests of all rules that anyone signs. */
+  readonly upgradeDigests: ReadonlySet<string>;
   /** Called with everything this machine signs. */
   readonly onSigned: (vote: Vote.Vote) => void;
   readonly onResumed: (resume: Resume.Resume) => void;
@@ -62,6 +67,16 @@ export class Machine {
   isRecordless = false;
   /** Where its voting keys are, if not on its own disk. */
   remoteKeys: ((clock: ProcessClock) => VotingKeys) | undefined;
+  /** The newest protocol version of the software that its next process runs. At 1, it behaves like the first release. */
+  versionMax = Rules.VERSION_MAX;
+  /** How many payloads it keeps. The default is all. */
+  retentionHeights: bigint | undefined;
+  /** Changes what an adversary's engine sends, before `tamper` does. */
+  forge: ((transport: Transport) => Transport) | undefined;
+  /** The running process's own connection to the network, which nothing has tampered with. */
+  transport: Transport | undefined;
+  /** Called with each new core before it starts. */
+  onOpen: ((core: Core) => void) | undefined;
   #skewMs: number;
 
   constructor(options: MachineOptions) {
@@ -89,11 +104,18 @@ export class Machine {
     const speed = { syncMs: () => (random.fraction() < 0.1 ? 40 : 4) * random.fraction() };
     const fileSystem = processFileSystem(this.disk, clock, speed);
     const thread = new ModelledThread(clock);
-    const bls = metered(options.bls, thread);
+    const { versionMax, retentionHeights } = this;
+    const isReleased = versionMax === Rules.FIRST_VERSION;
+    const bls = metered(isReleased ? releasedBls(options.bls, options.upgradeDigests) : options.bls, thread);
     const journal = await WriteAheadLog.open(fileSystem, "journal");
     const keys = this.remoteKeys?.(clock) ?? (await this.#keys(clock, bls));
-    const joined = network.join(options.peer, clock, options.side);
-    const transport = options.tamper?.(joined) ?? joined;
+    const versions = isReleased ? undefined : { software: "simulation", protocol: versionMax, kinds: KINDS };
+    const joined = network.join(options.peer, clock, options.side, versions);
+    this.transport = joined;
+    const own = isReleased ? releasedTransport(joined, config.limits) : joined;
+    const tampered = options.tamper?.(own) ?? own;
+    const transport = this.forge?.(tampered) ?? tampered;
+    const store = processStore(this.disk, clock, speed);
     const core = await Core.open(
       {
         clock,
@@ -101,7 +123,7 @@ export class Machine {
         logger: options.logger ?? silentLogger,
         transport,
         gateways: options.gateways(clock),
-        store: processStore(this.disk, clock, speed),
+        store: isReleased ? releasedStore(store) : store,
         payloads: await processPayloads(this.disk, clock, speed),
         journal,
         l1,
@@ -113,13 +135,16 @@ export class Machine {
       {
         config,
         domain,
+        versionMax,
+        ...(retentionHeights !== undefined && { payloadRetentionHeights: retentionHeights }),
       },
     );
-    const engine = readable(core, config);
+    const engine = readable(core);
     this.engine = engine;
     engine.subscribe((height) => {
       if (clock.isAlive) options.onStored(engine, height);
     });
+    this.onOpen?.(core);
     await core.start();
   }
 

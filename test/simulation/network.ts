@@ -1,12 +1,14 @@
 import type { Random } from "../../src/base/runtime/random.ts";
-import type {
-  MessageHandler,
-  Offence,
-  Peer,
-  PeerChangeHandler,
-  PeerId,
-  SendResult,
-  Transport,
+import {
+  FIRST_RELEASE,
+  type MessageHandler,
+  type Offence,
+  type Peer,
+  type PeerChangeHandler,
+  type PeerId,
+  type SendResult,
+  type Transport,
+  type Versions,
 } from "../../src/node/network/transport.ts";
 import type { ProcessClock, Scheduler } from "./virtualTime.ts";
 
@@ -33,6 +35,8 @@ interface Endpoint {
   /** The process's side of a partition. */
   readonly side: string;
   readonly clock: ProcessClock;
+  /** Undefined for the first release. */
+  readonly versions: Versions | undefined;
   peers: readonly Peer[];
   handler: MessageHandler | undefined;
   onChange: PeerChangeHandler | undefined;
@@ -73,8 +77,8 @@ export class Network {
     this.#random = random;
   }
 
-  join(self: PeerId, clock: ProcessClock, side = ""): Transport {
-    const endpoint: Endpoint = { self, side, clock, peers: [], handler: undefined, onChange: undefined };
+  join(self: PeerId, clock: ProcessClock, side = "", versions?: Versions): Transport {
+    const endpoint: Endpoint = { self, side, clock, versions, peers: [], handler: undefined, onChange: undefined };
     const others = (this.#endpoints.get(self) ?? []).filter((other) => other.clock.isAlive);
     this.#endpoints.set(self, [...others, endpoint]);
     return {
@@ -96,12 +100,10 @@ export class Network {
         if (this.complaints.length < 100_000) this.complaints.push({ by: self, against, offence });
       },
       peers: () =>
-        this.#connectedTo(endpoint).map((id) => ({
-          id,
-          address: null,
-          connected: true,
-          lastDisconnect: null,
-        })),
+        this.#connectedTo(endpoint).map((id) => {
+          const theirs = this.#alive(id)[0]?.versions;
+          return { id, address: null, connected: true, lastDisconnect: null, ...(theirs && { versions: theirs }) };
+        }),
       close: () => Promise.resolve(),
     };
   }
@@ -188,6 +190,8 @@ export class Network {
       return;
     }
     for (const endpoint of this.#alive(to)) {
+      // The real transport sends a peer only the kinds of message that it has announced.
+      if (endpoint.versions === undefined && bytes[0] === FIRST_RELEASE.kinds) continue;
       if (!this.isSplit || endpoint.side === from.side) endpoint.handler?.(from.self, bytes.slice());
     }
   }

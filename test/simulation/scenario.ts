@@ -10,6 +10,7 @@ import type { Violation } from "./checkers/violation.ts";
 import { cast, forkingCast } from "./committee.ts";
 import { below, pick, planFaults, type FaultCounts } from "./faults.ts";
 import { Halts } from "./halts.ts";
+import { Upgrades } from "./upgrades.ts";
 import { Users } from "./users.ts";
 import { judge, whileRunning } from "./verdict.ts";
 import { quickConfig, World, type ValidatorPlan } from "./world.ts";
@@ -24,6 +25,8 @@ const HALTED_SHARE = 0.35;
 const FORKED_SHARE = 0.08;
 /** Mean intervals between faults, from nearly constant faults to rare ones. */
 const PAUSES_MS = [400, 800, 2_000];
+/** The share of runs that start at version 2. */
+const VERSION_2_SHARE = 0.25;
 /**
  * The share of runs whose Δ is below the normal message delay, so views succeed only once timeouts have grown (VIEW-3).
  */
@@ -72,6 +75,7 @@ export async function runScenario(seed: bigint, options: ScenarioOptions = {}): 
       inlineTotalBytesMax,
       epochLength: 6 + below(chance, 20),
       ...(isHasty ? LOW_DELTA : {}),
+      ...(dice.random("version").fraction() < VERSION_2_SHARE && { protocolVersion: 2 }),
     }),
     l1LagMs: (machine) => lags[machine] ?? 0,
     skewMs: (machine) => skews[machine] ?? 0,
@@ -79,16 +83,19 @@ export async function runScenario(seed: bigint, options: ScenarioOptions = {}): 
     ...(bls === undefined ? {} : { bls }),
     ...(logger === undefined ? {} : { logger }),
   });
-  const honest = world.machines.flatMap((_, index) => (isHonest(validators, followers, index) ? [index] : []));
+  const wellMeaning = world.machines.flatMap((_, index) => (isHonest(validators, followers, index) ? [index] : []));
   sabotage?.(world);
   const faults: FaultCounts = {};
   for (const note of notes) faults[note] = 1;
   const stabilizationMs = START_MS + faultsMs;
+  const haltMs = fate < HALTED_SHARE ? START_MS + halts.fraction() * faultsMs : undefined;
+  const upgrades = new Upgrades(world, { startMs: START_MS, stabilizationMs, haltMs, honest: wellMeaning }, faults);
+  const honest = wellMeaning.filter((index) => !upgrades.abandoned.includes(index));
   const violations: Violation[] = [];
   world.start();
   planRotations(world, chance, stabilizationMs);
   await world.run(START_MS);
-  const users = new Users(world, honest);
+  const users = new Users(world, honest, () => upgrades.transaction());
   users.keepOffering(stabilizationMs);
   sampleMemory(world, honest, violations);
   planFaults(
@@ -97,14 +104,13 @@ export async function runScenario(seed: bigint, options: ScenarioOptions = {}): 
     world.random("faults"),
     faults,
   );
-  if (fate < HALTED_SHARE) {
-    const atMs = START_MS + halts.fraction() * faultsMs;
-    if (side !== undefined) splitUntil(world, atMs);
-    new Halts(world, { stabilizationMs, honest }, halts, faults).begin(atMs);
+  if (haltMs !== undefined) {
+    if (side !== undefined) splitUntil(world, haltMs);
+    new Halts(world, { stabilizationMs, honest }, halts, faults).begin(haltMs);
   }
   await world.run(stabilizationMs);
   const isStalled = !(await becomesLive(world, users, honest, stabilizationMs));
-  violations.push(...(await judge(world, honest, users.offered, side !== undefined)));
+  violations.push(...(await judge(world, honest, users.offered, side !== undefined, upgrades.outdated)));
   countNetwork(world, faults);
   const heights = honest.map((index) => world.heights[index] ?? 0n);
   const blocks = Number(heights.reduce((a, b) => (a > b ? a : b), 0n));

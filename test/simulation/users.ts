@@ -11,9 +11,12 @@ export class Users {
   readonly #world: World;
   readonly #random: Random;
   readonly #honest: readonly number[];
+  readonly #special: (() => Transaction.Transaction | undefined) | undefined;
   #serial = 0;
 
-  constructor(world: World, honest: readonly number[]) {
+  /** `special` now and then gives a transaction that nodes may refuse. It is submitted beside the usual ones. */
+  constructor(world: World, honest: readonly number[], special?: () => Transaction.Transaction | undefined) {
+    this.#special = special;
     this.#world = world;
     this.#random = world.random("users");
     this.#honest = honest;
@@ -23,6 +26,8 @@ export class Users {
   keepOffering(untilMs: number): void {
     this.#world.scheduler.after(20 + this.#random.fraction() * 200, () => {
       this.offer();
+      const special = this.#special?.();
+      if (special !== undefined) this.offer(special);
       if (this.#world.scheduler.nowMs < untilMs) this.keepOffering(untilMs);
     });
   }

@@ -6,6 +6,7 @@ import { checkGrounds } from "./checkers/grounds.ts";
 import { checkPermission } from "./checkers/permission.ts";
 import { checkPledges } from "./checkers/pledges.ts";
 import { checkResumed } from "./checkers/resumed.ts";
+import { checkRules } from "./checkers/rules.ts";
 import { checkFalsePenalties } from "./checkers/falsePenalties.ts";
 import { checkSlashable } from "./checkers/slashable.ts";
 import { checkValidity } from "./checkers/validity.ts";
@@ -16,18 +17,22 @@ import type { World } from "./world.ts";
 const REPAIR_MS = 10_000;
 const REREAD_MS = 500;
 
-/** Runs all checkers on a finished simulation. With `mayFork`, agreement is required only after a resume. */
+/**
+ * Runs all checkers on a finished simulation. With `mayFork`, agreement is required only after a resume.
+ * `outdated` machines may run the first release under version 2. They then count as faulty, but must still not fork.
+ */
 export async function judge(
   world: World,
   honest: readonly number[],
   offered: ReadonlySet<string>,
   mayFork: boolean,
+  outdated: readonly number[] = [],
 ): Promise<Violation[]> {
   const { trace, l1, network, machines, config } = world;
   const honestSet = new Set(honest);
-  const peers = new Set(honest.map((index) => world.peer(index)));
+  const peers = new Set(honest.filter((index) => !outdated.includes(index)).map((index) => world.peer(index)));
   const violations = [
-    ...checkAgreement(trace, honestSet, l1.resumes, mayFork ? 1 : 0),
+    ...checkAgreement(trace, new Set([...honest, ...outdated]), l1.resumes, mayFork ? 1 : 0),
     ...checkPermission(trace, honestSet),
     ...checkPledges(trace, honestSet),
     ...checkSlashable(trace, honestSet),
@@ -50,6 +55,7 @@ export async function judge(
   try {
     await readUntilWhole(world, engine);
     violations.push(...(await whileRunning(world, checkValidity(engine, config, offered, l1.resumes))));
+    violations.push(...(await whileRunning(world, checkRules(world, engine, honestSet))));
     violations.push(...(await whileRunning(world, checkResumed(engines, l1.resumes, config.epochLength))));
     for (const index of honest) violations.push(...(await whileRunning(world, checkFinality(world, index))));
   } catch (error) {

@@ -11,6 +11,7 @@ import type { Domain } from "../../src/protocol/Domain.ts";
 import * as Genesis from "../../src/protocol/Genesis.ts";
 import * as Header from "../../src/protocol/Header.ts";
 import type { Resume } from "../../src/protocol/Resume.ts";
+import * as Rules from "../../src/protocol/Rules.ts";
 import { ValidatorId } from "../../src/protocol/scalars.ts";
 import type * as Vote from "../../src/protocol/Vote.ts";
 import { fakeBls } from "../support/fakeBls.ts";
@@ -63,11 +64,24 @@ export interface StoredFact {
   readonly committee: bigint;
 }
 
+/** The rules that a machine applies above one of its blocks. */
+export interface AppliedFact {
+  readonly machine: number;
+  readonly block: Hash;
+  readonly rules: Hash;
+  readonly version: number;
+  /** The newest version that its software runs. */
+  readonly versionMax: number;
+  /** Whether it has voted on top of that block. */
+  readonly hasVoted: boolean;
+}
+
 /** The events that the checkers inspect, in order. These are raw facts, not the nodes' own conclusions. */
 export interface Trace {
   /** Blocks as each machine stored them. */
   readonly stored: StoredFact[];
   readonly signed: { readonly machine: number; readonly atMs: number; readonly vote: Vote.Vote }[];
+  readonly applied: AppliedFact[];
   readonly readings: Reading[];
   readonly crashes: { readonly machine: number; readonly atMs: number }[];
   /** Signed resumes, each with the total number of votes signed before it. */
@@ -120,6 +134,7 @@ export class World {
   readonly trace: Trace = {
     stored: [],
     signed: [],
+    applied: [],
     readings: [],
     crashes: [],
     resumed: [],
@@ -137,6 +152,8 @@ export class World {
   readonly bls: Bls;
   /** Each machine's last reported stored height. After a crash, it drops to the height that survived on disk. */
   readonly heights: bigint[] = [];
+  /** The digests of all rules that anyone signs. */
+  readonly upgradeDigests = new Set<string>();
   readonly #secrets: Uint8Array[];
 
   constructor(options: WorldOptions) {
@@ -215,7 +232,9 @@ export class World {
       side: this.options.side?.(index) ?? "",
       ...(log === undefined ? {} : { logger: log }),
       ...(tamper === undefined || secretKey === undefined ? {} : { tamper: tamper(this.#tools(index, secretKey)) }),
+      upgradeDigests: this.upgradeDigests,
       onSigned: (vote) => {
+        this.noteRules(index, vote);
         this.trace.signed.push({ machine: index, atMs: this.scheduler.nowMs, vote });
       },
       onResumed: (resume) => {
@@ -255,7 +274,7 @@ export class World {
 
   #noteProposal(bytes: Uint8Array): void {
     if (bytes[0] !== PROPOSAL_TAG) return;
-    const decoded = decode(bytes, this.config.limits);
+    const decoded = decode(bytes, ClusterConfig.LIMITS_MAX);
     if (!decoded.ok || decoded.message.type !== "proposal") return;
     const { header } = decoded.message.proposal;
     this.trace.proposed.set(Header.hash(header), header);
@@ -267,11 +286,25 @@ export class World {
     return { machine, secretKey, bls, domain, config, scheduler, random, committees: () => this.l1.committees };
   }
 
+  /** Records which rules a machine applies now. The first release knows nothing of rules. */
+  noteRules(machine: number, vote?: Vote.Vote): void {
+    const core = this.machines[machine]?.engine?.core;
+    const status = core?.upgrades();
+    if (core === undefined || status?.isCurrent !== true || status.versionMax === Rules.FIRST_VERSION) return;
+    const { rules, versionMax } = status;
+    // Most votes show nothing that the stored blocks do not.
+    if (vote !== undefined && rules.version <= versionMax) return;
+    const { hash: block, epoch } = core.status();
+    const hasVoted = vote !== undefined && vote.epoch >= epoch;
+    this.trace.applied.push({ machine, block, rules: Rules.hash(rules), version: rules.version, versionMax, hasVoted });
+  }
+
   #onStored(machine: number, engine: ReadableNode, height: bigint): void {
     const known = this.heights[machine] ?? 0n;
     // A lower height means a rollback, after which any block may have changed.
     const from = height > known ? known + 1n : 1n;
     this.heights[machine] = height;
+    this.noteRules(machine);
     void this.#record(machine, engine, from, height);
   }
 

@@ -1,7 +1,7 @@
 import type { Core } from "../../src/node/core/core.ts";
 import type { NodeStatus } from "../../src/protocol/api/health.ts";
 import type { FinalizedBlock } from "../../src/protocol/api/history.ts";
-import type { ClusterConfig } from "../../src/protocol/ClusterConfig.ts";
+import { LIMITS_MAX } from "../../src/protocol/ClusterConfig.ts";
 import * as Header from "../../src/protocol/Header.ts";
 import * as Payload from "../../src/protocol/Payload.ts";
 import type { Height } from "../../src/protocol/scalars.ts";
@@ -18,7 +18,7 @@ export interface ReadableNode extends Pick<
   payload(height: Height): Promise<Payload.Payload | undefined>;
 }
 
-export function readable(core: Core, { limits }: ClusterConfig): ReadableNode {
+export function readable(core: Core): ReadableNode {
   return {
     core,
     submit: (transaction) => core.submit(transaction),
@@ -38,7 +38,7 @@ export function readable(core: Core, { limits }: ClusterConfig): ReadableNode {
       const block = height > chain.height ? undefined : await chain.blockAt(height);
       const bytes = block && (await chain.payload(Header.hash(block.header)));
       if (block !== undefined && bytes === undefined) void core.restorePayload(height);
-      const decoded = bytes && Payload.decode(bytes, limits);
+      const decoded = bytes && Payload.decode(bytes, LIMITS_MAX);
       if (decoded !== undefined && !decoded.ok) throw new Error(`payload ${String(height)} does not decode`);
       return decoded?.payload;
     },

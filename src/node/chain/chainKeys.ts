@@ -41,6 +41,10 @@ export const resume = (epoch: Epoch): Uint8Array => inTable("r").u64(epoch).fini
 export const fork = inTable("k").finish();
 /** The state of the light client when L1 was last read. */
 export const lightClient = inTable("l").finish();
+/** What a handover says about the rules. It is keyed by hash, so it stays true if the first release rolls the chain back. */
+export const recordProof = (hash: Hash): Uint8Array => inTable("d").fixed(hashBytes(hash), 32).finish();
+/** The members' signatures of upgrades. */
+export const upgradeSignatures = inTable("g").finish();
 
 /** Everything from `start` to the end of its table. */
 export function restOfTable(start: Uint8Array): Range {

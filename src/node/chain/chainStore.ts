@@ -8,6 +8,8 @@ import type * as Committee from "../../protocol/Committee.ts";
 import * as Header from "../../protocol/Header.ts";
 import * as History from "../../protocol/History.ts";
 import { GENESIS_HEIGHT, Height, Epoch, type CommitteeId, type View } from "../../protocol/scalars.ts";
+import type { SignedUpgrade } from "../../protocol/Upgrade.ts";
+import type { RecordProof } from "../../protocol/upgrades/recordProof.ts";
 import type { VoteKind } from "../../protocol/Vote.ts";
 import * as Keys from "./chainKeys.ts";
 import { EvidenceStore } from "./evidenceStore.ts";
@@ -102,8 +104,13 @@ export class ChainStore {
     const chain = await ChainStore.open(store, payloads, genesis.header);
     await chain.fork();
     await chain.lightClient();
+    await chain.upgradeSignatures();
     const { committee, nextCommittee } = chain.tip?.header ?? genesis.header;
     for (const id of [committee, nextCommittee]) await chain.committee(id);
+    const newest = chain.tip?.header ?? genesis.header;
+    const handover = Header.isHandover(newest) ? newest.height : await chain.handoverHeight(Epoch(newest.epoch - 1n));
+    const last = handover === undefined ? undefined : await chain.blockAt(handover);
+    if (last !== undefined) await chain.recordProof(Header.hash(last.header));
     const from = Height(chain.height > CHECKED_BLOCKS ? chain.height - CHECKED_BLOCKS : 0n);
     const blocks = chain.blocks(from, chain.height);
     while ((await blocks.next()).done !== true);
@@ -433,6 +440,25 @@ export class ChainStore {
 
   lightClient(): Promise<Records.KnownLightClientState | undefined> {
     return readRecord(this.#store, Records.lightClient, Keys.lightClient);
+  }
+
+  /** UPGRADE-8: records are never deleted. The next block makes the write durable, long before the payload is pruned. */
+  async saveRecordProof(handover: Hash, proof: RecordProof): Promise<void> {
+    await this.#store.batch([put(Keys.recordProof(handover), Records.recordProof.encode(proof))], { sync: false });
+  }
+
+  recordProof(handover: Hash): Promise<RecordProof | undefined> {
+    return readRecord(this.#store, Records.recordProof, Keys.recordProof(handover));
+  }
+
+  /** Replaces all stored signatures. */
+  async saveUpgradeSignatures(signatures: readonly SignedUpgrade[]): Promise<void> {
+    const value = Records.upgradeSignatures.encode(signatures);
+    await this.#store.batch([put(Keys.upgradeSignatures, value)], { sync: true });
+  }
+
+  async upgradeSignatures(): Promise<readonly SignedUpgrade[]> {
+    return (await readRecord(this.#store, Records.upgradeSignatures, Keys.upgradeSignatures)) ?? [];
   }
 
   /** Deletes the payload files that have only blocks below a height. */

@@ -9,6 +9,7 @@ import * as Header from "../../protocol/Header.ts";
 import * as Proposal from "../../protocol/Proposal.ts";
 import { Epoch, Height, NamespaceId, View } from "../../protocol/scalars.ts";
 import type { Transaction } from "../../protocol/Transaction.ts";
+import * as RecordProof from "../../protocol/upgrades/recordProof.ts";
 
 /**
  * A request from one node to another. Committee members send requests over the mesh, and all other nodes send them to a
@@ -28,7 +29,9 @@ export type Question =
   /** The certificates and the proposal of one view. */
   | { readonly kind: "view"; readonly epoch: Epoch; readonly view: View }
   /** Submits a transaction. */
-  | { readonly kind: "submit"; readonly transaction: Transaction };
+  | { readonly kind: "submit"; readonly transaction: Transaction }
+  /** What a handover says about the rules. The first release does not know this request. */
+  | { readonly kind: "record"; readonly block: Hash };
 
 export type Answer =
   /** The node does not have the requested data. */
@@ -37,7 +40,8 @@ export type Answer =
   | { readonly kind: "headers"; readonly headers: readonly Header.Header[] }
   | PayloadsAnswer
   | ViewAnswer
-  | { readonly kind: "submitted"; readonly outcome: SubmitOutcome };
+  | { readonly kind: "submitted"; readonly outcome: SubmitOutcome }
+  | { readonly kind: "record"; readonly proof: RecordProof.RecordProof };
 
 export interface BlocksAnswer {
   readonly kind: "blocks";
@@ -84,6 +88,7 @@ const QUESTIONS = [
   "payloads",
   "view",
   "submit",
+  "record",
 ] as const satisfies readonly Question["kind"][];
 const ANSWERS = [
   "nothing",
@@ -92,6 +97,7 @@ const ANSWERS = [
   "payloads",
   "view",
   "submitted",
+  "record",
 ] as const satisfies readonly Answer["kind"][];
 const OUTCOMES = [
   "accepted",
@@ -131,6 +137,9 @@ export function encodeQuestion(question: Question): Uint8Array {
     case "submit":
       writer.u64(question.transaction.namespace).bytes(question.transaction.envelope);
       break;
+    case "record":
+      writeHash(writer, question.block);
+      break;
     default:
       return unreachable(question, "question");
   }
@@ -151,6 +160,8 @@ export function readQuestion(reader: Reader, limits: BlockLimits): Question {
       return { kind, blocks: reader.list(PAYLOADS_MAX, readHash) };
     case "view":
       return { kind, epoch: Epoch(reader.u64()), view: View(reader.u64()) };
+    case "record":
+      return { kind, block: readHash(reader) };
     case "submit": {
       const namespace = NamespaceId(reader.u64());
       return { kind, transaction: { namespace, envelope: reader.bytes(limits.transactionBytesMax) } };
@@ -187,6 +198,9 @@ export function encodeAnswer(answer: Answer): Uint8Array {
     case "submitted":
       writeOutcome(writer, answer.outcome);
       break;
+    case "record":
+      RecordProof.write(writer, answer.proof);
+      break;
     default:
       return unreachable(answer, "answer");
   }
@@ -221,6 +235,8 @@ export function readAnswer(reader: Reader, limits: BlockLimits): Answer {
     }
     case "submitted":
       return { kind, outcome: readOutcome(reader) };
+    case "record":
+      return { kind, proof: RecordProof.read(reader) };
   }
 }
 

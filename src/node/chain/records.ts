@@ -11,6 +11,8 @@ import type { History } from "../../protocol/History.ts";
 import * as NamespaceTable from "../../protocol/NamespaceTable.ts";
 import * as Resume from "../../protocol/Resume.ts";
 import { CommitteeId, Height, ValidatorId } from "../../protocol/scalars.ts";
+import * as Upgrade from "../../protocol/Upgrade.ts";
+import * as RecordProof from "../../protocol/upgrades/recordProof.ts";
 import { MULTIADDR_TEXT_MAX } from "../network/networkField.ts";
 import type { PayloadPlace, Position } from "./payloadFiles.ts";
 
@@ -87,6 +89,17 @@ export const resume = codec<TakenResume>(
     writer.u64(taken.height);
   },
   (reader) => ({ ...Resume.read(reader), height: Height(reader.u64()) }),
+);
+
+export const recordProof = codec(RecordProof.write, RecordProof.read);
+
+/** A node takes no more signatures from its peers. It is twice what two full committees can have. */
+export const UPGRADE_SIGNATURES_MAX = 1_600;
+
+export const upgradeSignatures = codec<readonly Upgrade.SignedUpgrade[]>(
+  (writer, signatures) => writer.list(signatures, Upgrade.writeSigned),
+  // The node's own signatures come on top.
+  (reader) => reader.list(2 * UPGRADE_SIGNATURES_MAX, Upgrade.readSigned),
 );
 
 const LIGHT_CLIENT_STATES = ["live", "expired", "frozen"] as const;

@@ -3,6 +3,7 @@ import type { SubmitOutcome } from "../../protocol/api/submission.ts";
 import * as Header from "../../protocol/Header.ts";
 import { Height, type Epoch, type View } from "../../protocol/scalars.ts";
 import type { Transaction } from "../../protocol/Transaction.ts";
+import type { RecordProof } from "../../protocol/upgrades/recordProof.ts";
 import type { FinalizationAt } from "./chainStore.ts";
 import {
   BLOCKS_MAX,
@@ -33,6 +34,8 @@ export interface Served {
   readonly payload: (block: Hash) => Promise<Uint8Array | undefined>;
   readonly view: (epoch: Epoch, view: View) => Promise<ViewAnswer | undefined>;
   readonly submit: (transaction: Transaction) => Promise<SubmitOutcome>;
+  /** A proof of what a handover says about the rules, which must pass `RecordProof.verify`. */
+  readonly record?: (block: Hash) => Promise<RecordProof | undefined>;
 }
 
 /** Serves a request from another node. */
@@ -52,6 +55,10 @@ export async function answer(served: Served, question: Question): Promise<Answer
       return (await served.view(question.epoch, question.view)) ?? NOTHING;
     case "submit":
       return { kind: "submitted", outcome: await served.submit(question.transaction) };
+    case "record": {
+      const proof = await served.record?.(question.block);
+      return proof === undefined ? NOTHING : { kind: "record", proof };
+    }
   }
 }
 

@@ -1,5 +1,7 @@
 import { Supervisor } from "../../base/runtime/supervisor.ts";
+import { LIMITS_MAX } from "../../protocol/ClusterConfig.ts";
 import * as Genesis from "../../protocol/Genesis.ts";
+import { VERSION_MAX } from "../../protocol/Rules.ts";
 import { beginningOf } from "../chain/beginning.ts";
 import { ChainStore } from "../chain/chainStore.ts";
 import { Committees } from "../chain/committees.ts";
@@ -12,6 +14,9 @@ import { EvidenceLog } from "../forks/evidenceLog.ts";
 import { ForkGuard } from "../forks/forkGuard.ts";
 import { ResumeCollector } from "../forks/resumption.ts";
 import { Mesh } from "../mesh/mesh.ts";
+import { RecordProofs } from "../rules/recordProofs.ts";
+import { RuleKeeper } from "../rules/ruleKeeper.ts";
+import { UpgradeCollector } from "../rules/upgradeCollector.ts";
 import { OwnKeys } from "../signer/ownKeys.ts";
 import { BlockWriter } from "../sync/blockWriter.ts";
 import type { SyncPorts } from "../sync/catchUp.ts";
@@ -39,7 +44,7 @@ export interface CoreParts extends StagesPorts {
 /** Opens the store and builds the parts of a core, each after those that it uses. Nothing runs yet. */
 export async function assemble(ports: CorePorts, options: CoreOptions): Promise<CoreParts> {
   const { clock, random, logger, transport, thread, gateways, l1, bls, observer, onProposal } = ports;
-  const { config, domain, tuning } = options;
+  const { config, domain, tuning, versionMax = VERSION_MAX } = options;
   const environment: Environment = { config, domain, tuning, clock, l1, bls, logger, observer };
   const supervisor = new Supervisor(logger, ports.onFatal);
   const keys = new OwnKeys(ports.keys, logger);
@@ -54,7 +59,7 @@ export async function assemble(ports: CorePorts, options: CoreOptions): Promise<
   const mesh = new Mesh({
     transport,
     thread,
-    limits: config.limits,
+    limits: LIMITS_MAX,
     logger,
     onFailure: (error) => supervisor.fail(error),
     onFault: (error) => supervisor.endStage(error),
@@ -67,6 +72,15 @@ export async function assemble(ports: CorePorts, options: CoreOptions): Promise<
   const payloads = new Payloads({ chain, fetcher, config, logger, retentionHeights, committees });
   const writer = new BlockWriter({ chain, payloads, supervisor, retentionHeights });
   const sync: SyncPorts = { clock, config, domain, bls, l1, chain, fetcher, payloads, committees, keys, writer };
+
+  const proofs = new RecordProofs({ config, chain, payloads, fetcher });
+  const rules = new RuleKeeper({ ...environment, chain, committees, proofs, versionMax });
+  const upgrades = new UpgradeCollector(
+    { ...environment, supervisor, keys, chain, mesh, rules, versionMax },
+    await chain.upgradeSignatures(),
+  );
+  writer.onFinal((final) => proofs.noteFinal(final));
+  writer.onStored(() => rules.wake());
 
   const evidence = new EvidenceLog(chain, logger, supervisor);
   const forks = new ForkGuard(
@@ -98,13 +112,28 @@ export async function assemble(ports: CorePorts, options: CoreOptions): Promise<
   const included = new Included({ environment, supervisor, chain, payloads, pool, mesh });
   const intake = new Intake({ environment, supervisor, present, chain, pool, included, mesh, fetcher });
 
-  const engine: EnginePorts = { environment, keys, chain, voteLog, writer, pool, included, mesh, fetcher, forks };
+  const engine: EnginePorts = {
+    environment,
+    keys,
+    chain,
+    voteLog,
+    writer,
+    pool,
+    included,
+    mesh,
+    fetcher,
+    forks,
+    rules,
+    upgrades,
+  };
   const router = new Router({ clock, supervisor, present, chain, mesh, forks, onProposal });
   const loop: StagesPorts = { supervisor, present, permission, peers, intake, router, sync, engine };
   const stages: Stages = new Stages(loop);
 
   const served = new ServedChain({ clock, supervisor, present, chain, writer, payloads, mesh, intake });
   const reports = new Reports({ ...engine, supervisor, present, retentionHeights, payloads, router, resumption });
+  await rules.refresh();
+  pool.apply(rules.latest.rules);
   return { ...loop, evidence, resumption, served, reports, stages };
 }
 

@@ -1,10 +1,13 @@
 import type { NodeStatus } from "../../protocol/api/health.ts";
 import type { PendingResume, ResumeRefusal, ResumeRequest } from "../../protocol/api/resume.ts";
 import type { SubmitOutcome } from "../../protocol/api/submission.ts";
+import type { UpgradeRefusal, UpgradeStatus } from "../../protocol/api/upgrades.ts";
 import type { Committee } from "../../protocol/Committee.ts";
 import { honoured } from "../../protocol/Lease.ts";
+import * as Rules from "../../protocol/Rules.ts";
 import type { CommitteeId, Height } from "../../protocol/scalars.ts";
 import type { Transaction } from "../../protocol/Transaction.ts";
+import type { RecordProof } from "../../protocol/upgrades/recordProof.ts";
 import type { ChainStore } from "../chain/chainStore.ts";
 import type { EvidenceAt } from "../chain/evidenceStore.ts";
 import type { Answer, Question } from "../chain/question.ts";
@@ -37,11 +40,13 @@ export class Core {
 
   /** Starts the main loop, which joins consensus once the committee appears on L1. */
   async start(): Promise<void> {
-    const { supervisor, present, peers, resumption, stages, sync } = this.#parts;
+    const { supervisor, present, peers, resumption, stages, sync, engine } = this.#parts;
     this.#watchL1AndKeys();
+    this.#watchRules();
     this.#listenToMembers();
     await peers.update();
     resumption.start();
+    engine.upgrades.start();
     watchForStall(sync, present, supervisor);
     this.#loop = runEpochs(stages, this.#ports, supervisor.signal).catch((error: unknown) => supervisor.fail(error));
   }
@@ -49,7 +54,8 @@ export class Core {
   /** Stops all work and resolves once everything is on disk. It is idempotent and leaves the ports open. */
   async stop(): Promise<void> {
     this.#parts.supervisor.stop();
-    await Promise.allSettled([this.#loop, this.#parts.evidence.idle()]);
+    const { evidence, engine } = this.#parts;
+    await Promise.allSettled([this.#loop, evidence.idle(), engine.rules.idle(), engine.upgrades.idle()]);
   }
 
   #close(): void {
@@ -61,7 +67,8 @@ export class Core {
     const { l1, keys } = this.#ports;
     const { supervisor, permission, peers, stages, engine } = this.#parts;
     const readL1 = (): void => {
-      engine.pool.leases.replace(honoured(l1.leases(), this.#config));
+      this.#honourLeases();
+      engine.rules.wake();
       permission.storeLightClient();
     };
     const reconsider = (): void => {
@@ -78,14 +85,44 @@ export class Core {
     keys?.onChange(reconsider);
   }
 
+  #watchRules(): void {
+    const { supervisor, stages, engine } = this.#parts;
+    const { rules, pool } = engine;
+    const apply = (): void => {
+      const { latest, adopted } = rules;
+      pool.apply(latest.rules);
+      // UPGRADE-14: a pending contract is followed already, so that its leases count from the first block.
+      this.#ports.l1.followLeases?.([...latest.rules.leases.added, ...(adopted?.certified.rules.leases.added ?? [])]);
+      this.#honourLeases();
+    };
+    apply();
+    rules.onChange(() => {
+      apply();
+      stages.recheck();
+    });
+    supervisor.guard(rules.run(supervisor.signal));
+  }
+
+  #honourLeases(): void {
+    const { l1 } = this.#ports;
+    const { pool } = this.#parts.engine;
+    const { original, added } = pool.rules.leases;
+    const leases = [...(original ? l1.leases() : []), ...added.flatMap((contract) => l1.leasesOf?.(contract) ?? [])];
+    pool.leases.replace(honoured(leases, this.#config));
+  }
+
   #listenToMembers(): void {
     const { router, intake, resumption, served, engine } = this.#parts;
     engine.mesh.listen({
       epoch: (from, message, bytes) => router.route(from, message, bytes),
       transactions: (from, transactions) => intake.forwarded(from, transactions),
       resumes: (from, votes) => resumption.receive(from, votes),
+      upgrades: (from, signatures) => engine.upgrades.receive(from, signatures),
       answer: (question, from) => served.answer(question, from),
-      connected: (peer) => engine.pool.forwarding.connected(peer),
+      connected: (peer) => {
+        engine.pool.forwarding.connected(peer);
+        engine.upgrades.connected(peer);
+      },
     });
   }
 
@@ -103,6 +140,45 @@ export class Core {
   signResume(request: ResumeRequest): Promise<ResumeRefusal | undefined> {
     const { supervisor, resumption } = this.#parts;
     return supervisor.signal.aborted ? Promise.resolve({ code: "not-running" }) : resumption.sign(request);
+  }
+
+  /** Says why `signUpgrade` would refuse these rules, without asking the signer. */
+  checkUpgrade(rules: Rules.Rules): UpgradeRefusal | undefined {
+    const { supervisor, engine } = this.#parts;
+    return supervisor.signal.aborted ? { code: "not-running" } : engine.upgrades.check(rules);
+  }
+
+  /** Signs, stores and broadcasts the operator's consent to new rules, or returns a refusal. */
+  async signUpgrade(rules: Rules.Rules): Promise<UpgradeRefusal | undefined> {
+    const { supervisor, engine } = this.#parts;
+    if (supervisor.signal.aborted) return { code: "not-running" };
+    await engine.rules.refresh();
+    return engine.upgrades.sign(rules);
+  }
+
+  /** The rules in force, the pending ones, and who has signed what. */
+  upgrades(): UpgradeStatus {
+    return this.#parts.engine.upgrades.status();
+  }
+
+  /** Calls `listener` when the rules in force or the pending ones have changed. Returns an unsubscribe function. */
+  onRules(listener: () => void): () => void {
+    const { rules } = this.#parts.engine;
+    const named = (): string => {
+      const pending = rules.adopted?.certified.rules;
+      return `${Rules.hash(rules.latest.rules)} ${pending === undefined ? "" : Rules.hash(pending)}`;
+    };
+    let known = named();
+    return rules.onChange(() => {
+      if (known === named()) return;
+      known = named();
+      listener();
+    });
+  }
+
+  /** What the handover at this height says about the rules. Undefined if this node has never had it. */
+  recordProof(height: Height): Promise<RecordProof | undefined> {
+    return this.#parts.reports.recordProof(height);
   }
 
   /**

@@ -2,6 +2,7 @@ import { sleep } from "../../base/runtime/clock.ts";
 import type { Supervisor } from "../../base/runtime/supervisor.ts";
 import { timeLimit } from "../../base/runtime/timeLimit.ts";
 import type { SubmitOutcome } from "../../protocol/api/submission.ts";
+import { hasRecords } from "../../protocol/Rules.ts";
 import { GENESIS_HEIGHT } from "../../protocol/scalars.ts";
 import type { Transaction } from "../../protocol/Transaction.ts";
 import type { ChainStore } from "../chain/chainStore.ts";
@@ -46,13 +47,15 @@ export interface IntakePorts {
 /** The three ways into the mempool: from this node's users, relayed by a node without a seat, and forwarded by a member. */
 export class Intake {
   readonly #ports: IntakePorts;
-  readonly #gates: SubmissionPorts;
 
   constructor(ports: IntakePorts) {
     this.#ports = ports;
-    const { clock, config } = ports.environment;
-    const { mempool, leases, budget, bandwidth } = ports.pool;
-    this.#gates = { clock, limits: config.limits, mempool, leases, budget, bandwidth };
+  }
+
+  get #gates(): SubmissionPorts {
+    const { clock } = this.#ports.environment;
+    const { rules, mempool, leases, budget, bandwidth } = this.#ports.pool;
+    return { clock, limits: rules.limits, hasRecords: hasRecords(rules), mempool, leases, budget, bandwidth };
   }
 
   /** Takes a transaction from the user at the address `sender`. All users share one quota (GATE-3). */
@@ -61,6 +64,9 @@ export class Intake {
     const { kind } = present.activity;
     // Catching up can take hours, and a transaction queued here would not be included in the meantime.
     if (kind !== "following" && kind !== "catching-up") return this.accept(transaction, mesh.self, sender);
+    // A member that runs the first release would penalize this node for a transaction above the limit.
+    const [bytes, maximum] = [transaction.envelope.length, this.#gates.limits.transactionBytesMax];
+    if (bytes > maximum) return { kind: "too-large", bytes, maximum };
     const outcome = await this.#relay(transaction, supervisor.signal);
     if (outcome.kind !== "accepted") return outcome;
     const kept = this.#addToMempool({ ...this.#gates, bandwidth: PREPAID }, transaction, mesh.self);

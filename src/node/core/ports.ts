@@ -50,4 +50,6 @@ export interface CoreOptions {
   readonly payloadRetentionHeights?: bigint;
   readonly mempool?: Mempool.Limits;
   readonly tuning?: Tuning;
+  /** The newest protocol version that the node runs. The simulator plays other releases with it. */
+  readonly versionMax?: number;
 }

@@ -5,6 +5,7 @@ import type { Certificate } from "../../protocol/Certificate.ts";
 import * as Genesis from "../../protocol/Genesis.ts";
 import * as Header from "../../protocol/Header.ts";
 import { GENESIS_HEIGHT, Height, View } from "../../protocol/scalars.ts";
+import type { RecordProof } from "../../protocol/upgrades/recordProof.ts";
 import { beginningOf } from "../chain/beginning.ts";
 import type { ChainStore } from "../chain/chainStore.ts";
 import type { EvidenceAt } from "../chain/evidenceStore.ts";
@@ -14,6 +15,7 @@ import type { Pool } from "../engine/pool.ts";
 import type { VoteLog } from "../engine/voteLog.ts";
 import type { ResumeCollector } from "../forks/resumption.ts";
 import type { Mesh } from "../mesh/mesh.ts";
+import type { UpgradeCollector } from "../rules/upgradeCollector.ts";
 import type { FinalBlocks } from "../sync/blockWriter.ts";
 import type { Fetcher } from "../sync/fetcher.ts";
 import type { Payloads } from "../sync/payloads.ts";
@@ -39,6 +41,7 @@ export interface ReportsPorts {
   readonly fetcher: Fetcher;
   readonly router: Router;
   readonly resumption: ResumeCollector;
+  readonly upgrades: UpgradeCollector;
 }
 
 /** What the gateway, the health checks and the metrics read from a node. */
@@ -76,7 +79,7 @@ export class Reports {
 
   /** Returns the size of every collection that can grow, for metrics and the simulation's memory check. */
   sizes(): Readonly<Record<string, number>> {
-    const { present, voteLog, payloads, pool, mesh, fetcher, router, resumption } = this.#ports;
+    const { present, voteLog, payloads, pool, mesh, fetcher, router, resumption, upgrades } = this.#ports;
     return {
       mempoolTransactions: pool.mempool.entries.size,
       mempoolBytes: pool.mempool.bytes,
@@ -87,6 +90,7 @@ export class Reports {
       voteLogMarks: voteLog.marks,
       restoredPayloads: payloads.restoring,
       resumes: resumption.held,
+      upgradeSignatures: upgrades.held,
     };
   }
 
@@ -113,6 +117,12 @@ export class Reports {
     const block = await chain.blockAt(height);
     const isHere = block !== undefined && (await payloads.restore(Header.hash(block.header), supervisor.signal));
     return isHere ? chain.blockAt(height) : undefined;
+  }
+
+  async recordProof(height: Height): Promise<RecordProof | undefined> {
+    const { chain } = this.#ports;
+    const block = height > chain.height ? undefined : await chain.blockAt(height);
+    return block && chain.recordProof(Header.hash(block.header));
   }
 
   evidence(from: number, limit: number): Promise<readonly EvidenceAt[]> {

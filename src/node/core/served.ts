@@ -6,6 +6,7 @@ import type { SubmitOutcome } from "../../protocol/api/submission.ts";
 import type { Header } from "../../protocol/Header.ts";
 import type { Epoch, Height, View } from "../../protocol/scalars.ts";
 import type { Transaction } from "../../protocol/Transaction.ts";
+import * as RecordProof from "../../protocol/upgrades/recordProof.ts";
 import type { ChainStore, FinalizationAt } from "../chain/chainStore.ts";
 import type { Answer, Question, ViewAnswer } from "../chain/question.ts";
 import { answer, NEXT_BLOCK_MS, type Served } from "../chain/serve.ts";
@@ -73,6 +74,12 @@ export class ServedChain implements Served {
     // The requester has to try another node this time. Restore the payload for future requests.
     if (payload === undefined) void payloads.restore(block, supervisor.signal).catch(() => undefined);
     return payload;
+  }
+
+  async record(block: Hash): Promise<RecordProof.RecordProof | undefined> {
+    const [header, proof] = await Promise.all([this.#storedHeader(block), this.#ports.chain.recordProof(block)]);
+    // A proof without a user's long transaction convinces nobody else.
+    return header !== undefined && proof !== undefined && RecordProof.verify(header, proof) ? proof : undefined;
   }
 
   /** FETCH-4: returns a view's certificates, proposal and header. */

@@ -58,10 +58,10 @@ export class Stages {
   /** This node's seat in the next epoch. Undefined if it has none, or must not vote. */
   async nextSeat(): Promise<Members | undefined> {
     const { permission, peers, sync, engine } = this.#ports;
-    await peers.update();
+    await Promise.all([peers.update(), engine.rules.refresh()]);
     const { epoch, committee: id } = beginningOf(sync.chain);
     const committee = await sync.committees.get(id);
-    if (committee === undefined || !permission.allows(epoch)) return undefined;
+    if (committee === undefined || !permission.allows(epoch) || !engine.rules.isRunnable) return undefined;
     const signer = engine.keys.seatedIn(committee);
     return signer && membersOf(epoch, committee, sync.config, signer.publicKey);
   }
@@ -98,7 +98,7 @@ export class Stages {
     if ((kind === "joining" || kind === "voting") && !mayVote) supervisor.endStage();
     if (kind !== "following") return;
     const hasSeat = engine.keys.seatedIn(sync.l1.committee(committee)) !== undefined;
-    if ((hasSeat && mayVote) || this.isResumeDue()) supervisor.endStage();
+    if ((hasSeat && mayVote && engine.rules.isRunnable) || this.isResumeDue()) supervisor.endStage();
   }
 
   async #during<T>(activity: Activity, work: () => Promise<T>): Promise<T> {
@@ -149,6 +149,7 @@ export class Stages {
     const { permission, sync, engine } = this.#ports;
     const rolledBack = (): void => {
       engine.included.rolledBack();
+      engine.rules.rolledBack();
       sync.writer.announceRollback();
     };
     if (!(await takeResume({ ...sync, rolledBack }, resume, signal))) return false;

@@ -2,6 +2,7 @@ import type { Clock } from "../../base/runtime/clock.ts";
 import type { SubmitOutcome } from "../../protocol/api/submission.ts";
 import type { BlockLimits } from "../../protocol/ClusterConfig.ts";
 import * as HandoverIndex from "../../protocol/HandoverIndex.ts";
+import * as HandoverRecord from "../../protocol/HandoverRecord.ts";
 import * as Transaction from "../../protocol/Transaction.ts";
 import type { BlockBudget } from "../engine/blockBudget.ts";
 import type { Bandwidth } from "../mempool/bandwidth.ts";
@@ -25,6 +26,8 @@ export const LEASE_PASSED_OVER_MAX = 6;
 export interface SubmissionPorts {
   readonly clock: Clock;
   readonly limits: BlockLimits;
+  /** UPGRADE-5: whether handovers have records, which closes their namespace. */
+  readonly hasRecords?: boolean;
   readonly mempool: Mempool.Mempool;
   readonly leases: LeaseBook;
   readonly budget: Pick<BlockBudget, "bytes" | "recentBytes">;
@@ -40,7 +43,7 @@ export type Accepted = Extract<SubmitOutcome, { kind: "accepted" }> & {
  * `sender` tells them apart.
  */
 export function submit(
-  { clock, limits, mempool, leases, budget, bandwidth }: SubmissionPorts,
+  { clock, limits, hasRecords = false, mempool, leases, budget, bandwidth }: SubmissionPorts,
   transaction: Transaction.Transaction,
   source: PeerId,
   sender: string = source,
@@ -49,6 +52,9 @@ export function submit(
   const { transactionBytesMax: maximum } = limits;
   if (namespace === HandoverIndex.NAMESPACE) {
     return { kind: "invalid", reason: `namespace ${String(namespace)} is reserved for the index of handovers` };
+  }
+  if (hasRecords && namespace === HandoverRecord.NAMESPACE) {
+    return { kind: "invalid", reason: `namespace ${String(namespace)} is reserved for the records of handovers` };
   }
   if (envelope.length > maximum) return { kind: "too-large", bytes: envelope.length, maximum };
   const opened = Transaction.open(envelope);
@@ -99,7 +105,7 @@ function outcomeOf(refusal: Mempool.Refusal): Exclude<SubmitOutcome, { kind: "ac
 
 /** Adds transactions that a member has forwarded. Returns whether any is new, or undefined if one is malformed. */
 export function acceptForwarded(
-  { clock, mempool, leases }: Omit<SubmissionPorts, "budget" | "bandwidth">,
+  { clock, hasRecords = false, mempool, leases }: Omit<SubmissionPorts, "budget" | "bandwidth">,
   transactions: readonly Transaction.Transaction[],
   from: PeerId,
 ): boolean | undefined {
@@ -107,6 +113,8 @@ export function acceptForwarded(
   for (const transaction of transactions) {
     const isOurs = transaction.namespace === HandoverIndex.NAMESPACE;
     if (isOurs || !Transaction.open(transaction.envelope).ok) return undefined;
+    // The sender may not have seen the handover that closed this namespace.
+    if (hasRecords && transaction.namespace === HandoverRecord.NAMESPACE) continue;
     // The sender may have seen a lease on L1 that this node does not know yet. The transaction then joins the sender's queue.
     const claimed = leases.claim(transaction, BigInt(clock.wallMs()));
     const { source, untilMs } = (claimed.ok ? claimed.claim : undefined) ?? {

@@ -23,7 +23,7 @@ export const BEST_TIME_MS = 10 * 60 * 1000;
  */
 export class BlockBudget {
   readonly #clock: Clock;
-  readonly #bytesMax: number;
+  #bytesMax: number;
   #bytes: number;
   #best: { readonly ms: number; readonly atMs: number } | undefined;
 
@@ -41,6 +41,12 @@ export class BlockBudget {
 
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /** UPGRADE-13: changes the size to which the budget can grow. */
+  limitTo(bytesMax: number): void {
+    this.#bytesMax = bytesMax;
+    this.#bytes = Math.min(this.#bytes, bytesMax);
   }
 
   /** LOAD-4: whether the next block may contain a transaction larger than the budget. */

@@ -9,6 +9,7 @@ import type { Output } from "../../protocol/consensus/output.ts";
 import { recover } from "../../protocol/consensus/recover.ts";
 import type { State } from "../../protocol/consensus/state.ts";
 import * as Header from "../../protocol/Header.ts";
+import * as Rules from "../../protocol/Rules.ts";
 import type { View } from "../../protocol/scalars.ts";
 import { verified } from "../../protocol/Verified.ts";
 import * as Vote from "../../protocol/Vote.ts";
@@ -20,6 +21,8 @@ import * as Mempool from "../mempool/mempool.ts";
 import type { Mesh } from "../mesh/mesh.ts";
 import type { EpochMessage } from "../mesh/message.ts";
 import type { PeerId } from "../network/transport.ts";
+import type { RuleKeeper } from "../rules/ruleKeeper.ts";
+import type { UpgradeCollector } from "../rules/upgradeCollector.ts";
 import type { OwnKeys } from "../signer/ownKeys.ts";
 import type { Signer } from "../signer/signer.ts";
 import type { BlockWriter } from "../sync/blockWriter.ts";
@@ -40,6 +43,7 @@ import { LeaderSchedule } from "./outbox/leaderSchedule.ts";
 import { Votes } from "./outbox/votes.ts";
 import { inlineBytesMax, PayloadKeeper } from "./payloads.ts";
 import type { Pool } from "./pool.ts";
+import { Recorder } from "./recorder.ts";
 import type { VoteLog } from "./voteLog.ts";
 
 /** The parts of a node that outlive an epoch. */
@@ -54,6 +58,8 @@ export interface EnginePorts {
   readonly mesh: Mesh;
   readonly fetcher: Fetcher;
   readonly forks: ForkGuard;
+  readonly rules: RuleKeeper;
+  readonly upgrades: UpgradeCollector;
 }
 
 /**
@@ -66,14 +72,18 @@ export async function runEpoch(
   signal: AbortSignal,
   entered: (epoch: RunningEpoch) => void,
 ): Promise<Ending> {
-  const { environment, keys, chain, voteLog } = ports;
+  const { environment, keys, chain, voteLog, rules, upgrades } = ports;
   const { epoch, committee, seat } = members;
   const signer = expectPresent(keys.seatedIn(committee), "the signer of a member");
+  const standing = expectPresent(rules.current, "the rules of the epoch");
   const records = await voteLog.replay(epoch);
-  if (signal.aborted) return "stopped";
-  const { config, tuning = DEFAULT_TUNING } = environment;
+  const { tuning = DEFAULT_TUNING } = environment;
+  const config = Rules.applied(environment.config, standing.rules);
   const context = createContext({ epoch, above: chain.height, committee, seat, config, tuning });
-  const running = new RunningEpoch(ports, { members, signer, context }, recover(context, anchorOf(chain), records));
+  const recorder = await Recorder.open({ network: environment, standing, context, upgrades }, chain);
+  if (signal.aborted) return "stopped";
+  const state = recover(context, anchorOf(chain), records);
+  const running = new RunningEpoch(ports, { members, signer, context, recorder }, state);
   try {
     return await running.run(signal, entered);
   } finally {
@@ -96,7 +106,9 @@ function anchorOf(chain: ChainStore): Anchor {
 interface Seat {
   readonly members: Members;
   readonly signer: Signer;
+  /** UPGRADE-13: its config has the settings of this epoch's rules, and replaces that of the environment. */
   readonly context: Context;
+  readonly recorder: Recorder;
 }
 
 /** Builds the parts that last for one epoch, and hands each output of consensus to the part that executes it. */
@@ -117,20 +129,21 @@ export class RunningEpoch {
   readonly #finalizer: Finalizer;
   readonly #stopped = new AbortController();
 
-  constructor(ports: EnginePorts, { members, signer, context }: Seat, state: State) {
+  constructor(ports: EnginePorts, { members, signer, context, recorder }: Seat, state: State) {
     this.#ports = ports;
     this.members = members;
     const { environment, keys, chain, voteLog, writer, pool, included, mesh, fetcher, forks } = ports;
-    const { clock, logger, l1, config, domain, bls } = environment;
+    const { clock, logger, l1, domain, bls } = environment;
+    const { config } = context;
     const { mempool, leases, budget } = pool;
     const { deltaMs } = config;
     const { signal } = this.#stopped;
     const driver = new Driver({ clock, mesh, context, perform: (output) => this.#perform(output) }, state);
     this.#driver = driver;
-    const payloads = this.#createPayloads();
+    const payloads = this.#createPayloads(context);
     this.#payloads = payloads;
     const indexer = new Indexer(
-      { clock, logger, chain, config, driver, payloads, included, changed: () => this.wake() },
+      { clock, logger, chain, config, driver, payloads, included, recorder, changed: () => this.wake() },
       signal,
     );
     this.#indexer = indexer;
@@ -177,18 +190,19 @@ export class RunningEpoch {
       payloads,
       driver,
       indexer,
+      recorder,
       knowsAllPayloads: () => this.#finalizer.knowsAllPayloads,
     });
     this.#builder = builder;
     this.#finalizer = new Finalizer(
-      { clock, driver, payloads, builder, indexer, included, writer, voteLog, signer },
+      { clock, driver, payloads, builder, indexer, recorder, included, writer, voteLog, signer },
       signal,
     );
   }
 
-  #createPayloads(): PayloadKeeper {
+  #createPayloads({ config }: Context): PayloadKeeper {
     const { environment, chain, pool } = this.#ports;
-    const { clock, config } = environment;
+    const { clock } = environment;
     return new PayloadKeeper(
       {
         clock,

@@ -12,6 +12,7 @@ export type EngineObserver = (output: Output, seat: number) => void;
 
 /** What a node is given, as opposed to the parts that it builds: its network's settings, and the outside world. */
 export interface Environment {
+  /** As at genesis. An epoch's own settings are in its `Context`. */
   readonly config: ClusterConfig;
   readonly domain: Domain;
   readonly tuning: Tuning | undefined;

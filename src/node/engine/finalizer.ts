@@ -12,6 +12,7 @@ import type { Driver } from "./driver.ts";
 import type { Included } from "./included.ts";
 import type { Indexer } from "./indexer.ts";
 import type { PayloadKeeper } from "./payloads.ts";
+import type { Recorder } from "./recorder.ts";
 import type { VoteLog } from "./voteLog.ts";
 
 /** If the newest block is older than this, the node has probably not caught up yet. */
@@ -23,6 +24,7 @@ export interface FinalizerPorts {
   readonly payloads: PayloadKeeper;
   readonly builder: Builder;
   readonly indexer: Indexer;
+  readonly recorder: Recorder;
   readonly included: Included;
   readonly writer: BlockWriter;
   readonly voteLog: VoteLog;
@@ -59,6 +61,7 @@ export class Finalizer {
     }
     this.#unknown += unopened.length;
     builder.finalized(output);
+    this.#ports.recorder.finalized(output.headers);
     // This call may build a block immediately, so `#unknown` must already be up to date.
     indexer.finalized(output.headers);
     void this.#writes.run(() => this.#store(output, contents, unopened).catch((error: unknown) => driver.fail(error)));

@@ -1,6 +1,7 @@
 import type { Hash } from "../../base/crypto/hash.ts";
 import type { Supervisor } from "../../base/runtime/supervisor.ts";
 import { timeLimit } from "../../base/runtime/timeLimit.ts";
+import { LIMITS_MAX } from "../../protocol/ClusterConfig.ts";
 import * as Header from "../../protocol/Header.ts";
 import { GENESIS_HEIGHT, Height } from "../../protocol/scalars.ts";
 import * as Transaction from "../../protocol/Transaction.ts";
@@ -38,7 +39,7 @@ export class Included {
 
   /** Called in order for each block that consensus finalizes. Without the payload, `arrivedLate` must follow. */
   finalized({ timestamp }: Header.Header, opened: OpenedPayload | undefined): void {
-    const { environment, pool, mesh } = this.#ports;
+    const { pool, mesh } = this.#ports;
     const { mempool, leases, bandwidth, budget } = pool;
     // LEASE-9: every block refills the leases, even one whose payload is unknown.
     const paid = leases.finalized({ timestamp, leased: opened?.leased ?? [] }, ({ namespace, hash }) => {
@@ -47,7 +48,7 @@ export class Included {
     if (opened === undefined) return;
     bandwidth.finalized(opened, paid);
     budget.carried(Mempool.markIncluded(mempool, keysOf(opened), mesh.self));
-    if (isCrowded(opened, environment.config.limits)) Mempool.countCrowded(mempool);
+    if (isCrowded(opened, pool.rules.limits)) Mempool.countCrowded(mempool);
   }
 
   /**
@@ -94,10 +95,10 @@ export class Included {
   }
 
   async #remember(header: Header.Header): Promise<OpenedPayload | undefined> {
-    const { environment, pool } = this.#ports;
+    const { pool } = this.#ports;
     // Without a payload, this node might include the same transactions again (GOSSIP-3).
     const bytes = await this.payloadOf(Header.hash(header));
-    const opened = bytes && openPayload(bytes, header.namespaces, environment.config.limits);
+    const opened = bytes && openPayload(bytes, header.namespaces, LIMITS_MAX);
     if (opened !== undefined) Mempool.markIncluded(pool.mempool, keysOf(opened));
     return opened;
   }

@@ -2,7 +2,7 @@ import type { Hash } from "../../base/crypto/hash.ts";
 import { sleep, type Clock } from "../../base/runtime/clock.ts";
 import { keepNewest } from "../../base/runtime/keepNewest.ts";
 import type { Logger } from "../../base/runtime/logger.ts";
-import type { ClusterConfig } from "../../protocol/ClusterConfig.ts";
+import { LIMITS_MAX, type ClusterConfig } from "../../protocol/ClusterConfig.ts";
 import { headerOf } from "../../protocol/consensus/state.ts";
 import * as Epochs from "../../protocol/Epochs.ts";
 import * as HandoverIndex from "../../protocol/HandoverIndex.ts";
@@ -17,6 +17,7 @@ import type { OpenedPayload } from "../mempool/openPayload.ts";
 import type { Driver } from "./driver.ts";
 import type { Included } from "./included.ts";
 import { BLOCKS_MAX, type PayloadKeeper } from "./payloads.ts";
+import type { Recorder } from "./recorder.ts";
 
 /** The retry delay for a missing payload. */
 const RETRY_MS = 1_000;
@@ -29,6 +30,7 @@ export interface IndexerPorts {
   readonly driver: Pick<Driver, "state" | "fail">;
   readonly payloads: Pick<PayloadKeeper, "opened">;
   readonly included: Pick<Included, "payloadOf">;
+  readonly recorder: Pick<Recorder, "isMarked" | "allows" | "judge">;
   /** Called when a failed `indexOn` is worth retrying. */
   readonly changed: () => void;
 }
@@ -121,7 +123,7 @@ export class Indexer {
   ): Promise<readonly Hash[] | undefined> {
     if (header.namespaces === EMPTY_NAMESPACES) return [];
     const bytes = await payloadOf(Header.hash(header));
-    const decoded = bytes && Payload.decode(bytes, this.#ports.config.limits);
+    const decoded = bytes && Payload.decode(bytes, LIMITS_MAX);
     return decoded?.ok === true ? HandoverIndex.listed(decoded.payload) : undefined;
   }
 
@@ -173,11 +175,15 @@ export class Indexer {
   }
 
   /**
-   * INDEX-1: returns whether a handover contains the right index, or any other block contains none. For a handover, the
-   * result may have to wait for other payloads.
+   * INDEX-1: returns whether a handover contains the right index and record, or any other block contains neither. For a
+   * handover, the result may have to wait for other payloads.
    */
   check(header: Header.Header, opened: OpenedPayload): boolean | Promise<boolean> {
-    if (!Epochs.isLast(header.height, BigInt(this.#ports.config.epochLength))) return indexesIn(opened).length === 0;
+    const { config, recorder } = this.#ports;
+    if (!Epochs.isLast(header.height, BigInt(config.epochLength))) {
+      const mark = recorder.isMarked(header.height) ? Transaction.hash(HandoverIndex.VERSION_MARK) : "";
+      return indexesIn(opened).join() === mark && recorder.allows(opened);
+    }
     return new Promise((answer) => {
       this.#questions.add({ header, opened, answer });
       keepNewest(this.#questions, BLOCKS_MAX);
@@ -191,10 +197,12 @@ export class Indexer {
       const { header, opened, answer } = question;
       const parent = headerOf(this.#ports.driver.state, header.parent);
       const index = parent && this.indexOn(parent, opened.listed);
-      if (index === undefined) continue;
+      if (parent === undefined || index === undefined) continue;
+      const isRecorded = this.#ports.recorder.judge(this.#ports.driver.state, header, parent, opened);
+      if (isRecorded === undefined) continue;
       this.#questions.delete(question);
       const given = indexesIn(opened);
-      answer(given.length === 1 && given[0] === Transaction.hash(index));
+      answer(isRecorded && given.length === 1 && given[0] === Transaction.hash(index));
     }
   }
 }

@@ -74,7 +74,7 @@ export interface KeeperPorts {
   /** Called when the disk fails. The node must then stop. */
   readonly failed: (error: unknown) => void;
   readonly hashOf: KnownHash;
-  /** INDEX-1: whether the block has the right index. */
+  /** INDEX-1: whether the block has the right index and record. */
   readonly isIndexed: (header: Header.Header, opened: OpenedPayload) => boolean | Promise<boolean>;
 }
 
@@ -150,6 +150,7 @@ export class PayloadKeeper {
       this.#advance(held);
       return true;
     }
+    if (payload.length > this.#ports.limits.payloadBytesMax) return false;
     const dispersal = disperse(payload, this.#members.layout);
     if (dispersal.commitment !== held.header.payload) return false;
     held.dispersal = dispersal;
@@ -181,6 +182,9 @@ export class PayloadKeeper {
   /** DA-9: checks the length and the number of the shards, because they all stay in memory. */
   #sizeFault(seat: number, set: ShardSet): ShardFault | undefined {
     const { layout } = this.#members;
+    // UPGRADE-9: messages are decoded with limits that may be higher than this epoch's.
+    const maximum = this.#ports.limits.payloadBytesMax;
+    if (set.payloadLengthBytes > maximum) return { code: "payload-too-large", given: set.payloadLengthBytes, maximum };
     const expected = shardLength(set.payloadLengthBytes, layout.needed);
     const odd = set.shards.find(({ bytes }) => bytes.length !== expected);
     if (odd !== undefined) return { code: "shard-length", given: odd.bytes.length, expected };

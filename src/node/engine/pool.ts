@@ -1,4 +1,6 @@
 import * as Genesis from "../../protocol/Genesis.ts";
+import * as HandoverRecord from "../../protocol/HandoverRecord.ts";
+import * as Rules from "../../protocol/Rules.ts";
 import { Bandwidth } from "../mempool/bandwidth.ts";
 import { LeaseBook } from "../mempool/leases.ts";
 import * as Mempool from "../mempool/mempool.ts";
@@ -15,12 +17,31 @@ export class Pool {
   readonly bandwidth: Bandwidth;
   readonly budget: BlockBudget;
   readonly forwarding: Forwarding;
+  readonly #ownLimits: Mempool.Limits;
+  #rules: Rules.Rules;
 
   constructor({ clock, config }: Environment, mesh: Mesh, limits = Mempool.DEFAULT_LIMITS) {
+    this.#ownLimits = limits;
+    this.#rules = Rules.first(config);
     this.mempool = Mempool.createMempool(limitsFor(limits, config.limits));
     this.leases = new LeaseBook(Genesis.hash(config));
     this.bandwidth = new Bandwidth(clock, config.freeBytesPerSecond);
     this.budget = new BlockBudget(clock, config.limits.payloadBytesMax);
     this.forwarding = new Forwarding({ clock, mempool: this.mempool, mesh });
+  }
+
+  /** The rules by which transactions are admitted. */
+  get rules(): Rules.Rules {
+    return this.#rules;
+  }
+
+  /** UPGRADE-13: switches to other rules. After a resume, they may be older ones. */
+  apply(rules: Rules.Rules): void {
+    if (Rules.hash(rules) === Rules.hash(this.#rules)) return;
+    this.#rules = rules;
+    const closed = Rules.hasRecords(rules) ? HandoverRecord.NAMESPACE : undefined;
+    Mempool.restrict(this.mempool, limitsFor(this.#ownLimits, rules.limits), closed);
+    this.bandwidth.setRate(rules.freeBytesPerSecond);
+    this.budget.limitTo(rules.limits.payloadBytesMax);
   }
 }

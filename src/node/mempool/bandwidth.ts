@@ -51,6 +51,12 @@ export class Bandwidth {
     this.shareAmong(SEATS_MAX);
   }
 
+  /** UPGRADE-13: changes the free lane's rate. The reserve follows when this node takes its seat. */
+  setRate(freeBytesPerSecond: number): void {
+    this.#free.take(0, this.#clock.monotonicMs());
+    this.#free.perSecond = freeBytesPerSecond;
+  }
+
   /** Called with the size of each committee that this node serves in. */
   shareAmong(members: number): void {
     this.#reserve.perSecond = (RESERVED_SHARE * this.#free.perSecond) / members;

@@ -57,7 +57,7 @@ interface Queue {
 
 /** A node's pending transactions. Only the functions in this module modify it. */
 export interface Mempool {
-  readonly limits: Limits;
+  limits: Limits;
   /** Keyed by `keyOf`. */
   readonly entries: Map<string, Entry>;
   /** The newest pending transaction for each checksum. */
@@ -135,6 +135,15 @@ function remove(pool: Mempool, { key, transaction, source, checksum, sequence, b
   queue.entries.delete(sequence);
   queue.bytes -= bytes;
   if (queue.entries.size === 0) pool.queues.delete(source);
+}
+
+/** UPGRADE-13: changes the limits, and drops the transactions that no block may contain any more. */
+export function restrict(pool: Mempool, limits: Limits, closed: NamespaceId | undefined): void {
+  pool.limits = limits;
+  for (const entry of pool.entries.values()) {
+    const { namespace, envelope } = entry.transaction;
+    if (namespace === closed || envelope.length > limits.maxTransactionBytes) remove(pool, entry);
+  }
 }
 
 /** MEM-5: drops transactions older than `lifetimeMs`, and returns how many it dropped. */

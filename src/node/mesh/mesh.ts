@@ -4,6 +4,7 @@ import { WorkQueue, type Thread, type Urgency } from "../../base/runtime/workQue
 import type { BlockLimits } from "../../protocol/ClusterConfig.ts";
 import type { SignedResume } from "../../protocol/Resume.ts";
 import type { Transaction } from "../../protocol/Transaction.ts";
+import type { SignedUpgrade } from "../../protocol/Upgrade.ts";
 import { numberOf, type Answer, type Question } from "../chain/question.ts";
 import type { Offence, PeerId, Transport } from "../network/transport.ts";
 import { answeredNumber, decode, encode, priorityOf, typeOf, type EpochMessage, type Message } from "./message.ts";
@@ -35,6 +36,7 @@ const URGENCIES: Readonly<Record<Message["type"], Urgency>> = {
   answer: "block",
   transactions: "bulk",
   resumes: "bulk",
+  upgrades: "bulk",
 };
 
 /** Handlers must return quickly. */
@@ -42,6 +44,7 @@ export interface MeshHandlers {
   readonly epoch: (from: PeerId, message: EpochMessage, bytes: number) => void;
   readonly transactions: (from: PeerId, transactions: readonly Transaction[]) => void;
   readonly resumes: (from: PeerId, votes: readonly SignedResume[]) => void;
+  readonly upgrades?: (from: PeerId, signatures: readonly SignedUpgrade[]) => void;
   readonly answer: (question: Question, from: PeerId) => Promise<Answer>;
   readonly connected: (peer: PeerId) => void;
 }
@@ -161,6 +164,8 @@ export class Mesh {
     const number = numberOf(question);
     const key = keyOf(to, number);
     if (signal.aborted || this.#asked.size >= ASKED_MAX) return Promise.resolve(undefined);
+    // The first release bans a peer for requests that it does not know.
+    if (question.kind === "record" && this.#isFirstRelease(to)) return Promise.resolve(undefined);
     return new Promise((resolve) => {
       const answered = (answer: Answer | undefined): void => {
         signal.removeEventListener("abort", abort);
@@ -184,6 +189,10 @@ export class Mesh {
     transport.onPeerChange(() => undefined);
     this.#work.close();
     for (const key of [...this.#asked.keys()]) this.#settle(key, undefined);
+  }
+
+  #isFirstRelease(peer: PeerId): boolean {
+    return this.#options.transport.peers().find(({ id }) => id === peer)?.versions === undefined;
   }
 
   #settle(key: string, answer: Answer | undefined): void {
@@ -226,6 +235,9 @@ export class Mesh {
         return;
       case "resumes":
         handlers?.resumes(from, message.votes);
+        return;
+      case "upgrades":
+        handlers?.upgrades?.(from, message.signatures);
         return;
       case "proposal":
       case "vote":

@@ -10,6 +10,7 @@ import * as Proposal from "../../protocol/Proposal.ts";
 import * as Resume from "../../protocol/Resume.ts";
 import { NamespaceId, type Epoch } from "../../protocol/scalars.ts";
 import type { Transaction } from "../../protocol/Transaction.ts";
+import * as Upgrade from "../../protocol/Upgrade.ts";
 import * as Vote from "../../protocol/Vote.ts";
 import {
   encodeAnswer,
@@ -27,7 +28,8 @@ export type Message =
   | { readonly type: "transactions"; readonly transactions: readonly Transaction[] }
   | { readonly type: "resumes"; readonly votes: readonly Resume.SignedResume[] }
   | { readonly type: "question"; readonly question: Question }
-  | AnswerMessage;
+  | AnswerMessage
+  | { readonly type: "upgrades"; readonly signatures: readonly Upgrade.SignedUpgrade[] };
 
 /** The messages of consensus, which belong to one epoch. */
 export type EpochMessage = ProposalMessage | VoteMessage | CertificateMessage;
@@ -76,7 +78,11 @@ const TYPES = [
   "resumes",
   "question",
   "answer",
+  "upgrades",
 ] as const satisfies readonly Message["type"][];
+
+/** This release understands the messages whose first byte is below this number. New types go at the end. */
+export const KINDS = TYPES.length;
 
 const BODIES = ["none", "whole", "shards"] as const satisfies readonly Body["kind"][];
 
@@ -104,6 +110,7 @@ export function priorityOf(message: Message): Priority {
       return "block";
     case "transactions":
     case "resumes":
+    case "upgrades":
       return "bulk";
   }
 }
@@ -128,6 +135,9 @@ export function encode(message: Message): Uint8Array {
       break;
     case "resumes":
       writer.list(message.votes, Resume.writeSigned);
+      break;
+    case "upgrades":
+      writer.list(message.signatures, Upgrade.writeSigned);
       break;
     case "question": {
       const bytes = encodeQuestion(message.question);
@@ -233,6 +243,8 @@ function readMessage(reader: Reader, limits: BlockLimits): Message {
       return { type, transactions: reader.list(TRANSACTIONS_MAX, (inner) => readTransaction(inner, limits)) };
     case "resumes":
       return { type, votes: reader.list(Resume.SIGNED_MAX, Resume.readSigned) };
+    case "upgrades":
+      return { type, signatures: reader.list(Upgrade.SIGNED_MAX, Upgrade.readSigned) };
     case "question":
       return { type, question: readQuestion(reader, limits) };
     case "answer":

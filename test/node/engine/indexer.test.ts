@@ -76,6 +76,7 @@ async function setUp(final: number) {
       chain,
       config,
       payloads: { opened: () => undefined },
+      recorder: { isMarked: () => false, allows: () => true, judge: () => true },
       logger: { ...silentLogger, warn: (message) => warnings.push(message) },
       included: {
         payloadOf: (block) => {

@@ -122,6 +122,7 @@ export function answerFrom(headers: readonly Header.Header[], question: Question
     case "payloads":
       return { kind: "payloads", payloads: question.blocks.map((block) => ({ block, payload })), missing: [] };
     case "view":
+    case "record":
     case "submit":
       return { kind: "nothing" };
   }

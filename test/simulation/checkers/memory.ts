@@ -23,6 +23,7 @@ const MAXIMA: Readonly<Record<string, number>> = {
   voteLogMarks: 65_536,
   restoredPayloads: RESTORED_MAX,
   resumes: 2_048,
+  upgradeSignatures: 1_600,
   views: 65_536 + 1_024,
   blocks: 4_096 + 1_024,
   // Epochs of the simulator have at most 25 blocks.

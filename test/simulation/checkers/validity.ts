@@ -118,6 +118,9 @@ function checkLink(
 
 /** The namespace reserved for handover indexes. */
 const INDEX = 2n ** 64n - 1n;
+/** The namespace of records, and the version mark. `rules.ts` checks both. */
+const RECORD = INDEX - 1n;
+const MARK = "0x0002";
 
 /** `listed` contains the hashes and heights of the data in namespace 0 since the last handover, in order. */
 function checkIndex(
@@ -135,6 +138,7 @@ function checkIndex(
   }
   const given = envelopesOf(INDEX).map(hex).join();
   const isHandover = header.nextCommittee !== 0n;
+  if (!isHandover && given === MARK) return;
   if (given !== (isHandover ? hex(indexOf(listed, header.height - epochLength)) : ""))
     wrong(`height ${String(header.height)}: index ${given}`);
   if (isHandover) listed.clear();
@@ -165,7 +169,7 @@ function checkPayload(
   const size = word(BigInt(leaves.length)).slice(24);
   if (header.namespaces !== hex(keccak_256(join(Uint8Array.of(2), size, treeRoot(leaves))))) wrong(`${at}: namespaces`);
   for (const { namespace: id, envelopes } of namespaces) {
-    if (id === INDEX) continue;
+    if (id === INDEX || id === RECORD) continue;
     for (const envelope of envelopes) {
       const key = `${String(id)}/${hex(envelope)}`;
       if (!offered.has(key) && id !== 666n) wrong(`${at}: nobody offered ${key.slice(0, 60)}`);

@@ -5,6 +5,7 @@ export interface Violation {
     | "finality"
     | "grounds"
     | "validity"
+    | "rules"
     | "slashable"
     | "accountability"
     | "memory"

@@ -16,10 +16,11 @@ import {
   NO_COMMITTEE,
   type View,
 } from "../../../protocol/scalars.ts";
+import type { Transaction } from "../../../protocol/Transaction.ts";
 import * as Mempool from "../../mempool/mempool.ts";
 import { withHashes, type OpenedPayload } from "../../mempool/openPayload.ts";
 import type { BlockBudget } from "../blockBudget.ts";
-import { BYTES_PER_NAMESPACE, BYTES_PER_TRANSACTION, ROOM_RESERVED_BYTES } from "../blockSpace.ts";
+import { BYTES_PER_NAMESPACE, BYTES_PER_TRANSACTION, bytesOfNamespace, ROOM_RESERVED_BYTES } from "../blockSpace.ts";
 import type { Members } from "../members.ts";
 
 export interface BuildRequest {
@@ -78,22 +79,24 @@ export function l1Fields(
 
 /**
  * Selects the next block's transactions. `excluded` contains those in its ancestors, or is undefined if they are
- * unknown.
+ * unknown. UPGRADE-10: room is left for `recorded`, the transactions in the namespace of a handover's record.
  */
 export function chooseTransactions(
   { config: { limits }, mempool }: Pick<BuilderPorts, "config" | "mempool">,
   budget: Pick<BlockBudget, "bytes" | "allowsOversized">,
   excluded: ReadonlySet<string> | undefined,
   allowances?: Mempool.Allowances,
+  recorded: readonly Transaction[] = [],
 ): Mempool.HashedTransaction[] {
   // GOSSIP-3: without the ancestors' transactions, the block must stay empty to avoid including one twice.
   if (excluded === undefined) return [];
+  const reservedBytes = ROOM_RESERVED_BYTES + bytesOfNamespace(recorded);
   const room: Mempool.Room = {
-    bytes: Math.min(budget.bytes, limits.payloadBytesMax) - ROOM_RESERVED_BYTES,
-    firstBytes: limits.payloadBytesMax - ROOM_RESERVED_BYTES,
+    bytes: Math.min(budget.bytes, limits.payloadBytesMax) - reservedBytes,
+    firstBytes: limits.payloadBytesMax - reservedBytes,
     allowsOversized: budget.allowsOversized,
-    transactions: limits.transactionsMax - 1,
-    namespaces: limits.namespacesMax - 1,
+    transactions: limits.transactionsMax - 1 - recorded.length,
+    namespaces: limits.namespacesMax - (recorded.length === 0 ? 1 : 2),
     bytesPerNamespace: BYTES_PER_NAMESPACE,
     bytesPerTransaction: BYTES_PER_TRANSACTION,
   };

@@ -18,12 +18,15 @@ import type { Driver } from "../driver.ts";
 import type { Indexer } from "../indexer.ts";
 import type { Members } from "../members.ts";
 import type { PayloadKeeper } from "../payloads.ts";
+import type { Recorder } from "../recorder.ts";
 import { buildBlock, chooseTransactions } from "./buildBlock.ts";
 
 /** LOAD-3: the minimum interval between blocks, unless the next block is full. */
 export const BLOCK_INTERVAL_MS = 50;
 /** A block is full if it has used this share of the budget. */
 const FULL_SHARE = 0.8;
+/** A handover that adopts expired rules is invalid, and the clock moves on while it is built. */
+const BUILD_MS_MAX = 1_000n;
 
 interface Proposed {
   readonly block: Hash;
@@ -47,6 +50,7 @@ export interface BuilderPorts {
   /** Whether this node knows the transactions of all final blocks. */
   readonly knowsAllPayloads: () => boolean;
   readonly indexer: Pick<Indexer, "indexOn">;
+  readonly recorder: Pick<Recorder, "isMarked" | "forHandover">;
 }
 
 /** Builds this node's blocks. If no transactions arrive within `emptyBlockDelayMs`, it builds an empty block. */
@@ -105,7 +109,7 @@ export class Builder {
 
   /** Returns false to try again later. `isLast` means that this is the last attempt. */
   #tryBuild(output: Build, isLast: boolean): boolean {
-    const { clock, config, leases, mempool, budget, members, payloads, driver } = this.#ports;
+    const { clock, config, leases, mempool, budget, members, payloads, driver, recorder } = this.#ports;
     const { epoch, view, parent } = output;
     const { state } = this.#ports.driver;
     if (state.epoch !== epoch || state.view !== view) return true;
@@ -117,11 +121,16 @@ export class Builder {
     const notFinal = (above ?? []).map(({ header, opened }) => ({ ...header, leased: opened.leased }));
     const allowances = { nowMs, bytes: leases.allowances(nowMs, notFinal) };
     const isHandover = Epochs.isLast(parent.height + 1n, BigInt(config.epochLength));
-    const transactions = chooseTransactions(this.#ports, budget, excluded, allowances);
+    const untilMs = (nowMs > parent.timestamp ? nowMs : parent.timestamp) + BUILD_MS_MAX;
+    const recorded = isHandover ? recorder.forHandover(state, parent, view, untilMs) : [];
+    const transactions = chooseTransactions(this.#ports, budget, excluded, allowances, recorded);
     if (transactions.length === 0 && !isLast) return false;
-    const index = isHandover ? this.#index(parent, transactions) : [];
-    if (index === undefined && !isLast) return false;
-    const built = index && buildBlock(this.#ports, members, output, [...transactions, ...index]);
+    const mark = recorder.isMarked(parent.height + 1n) ? [HandoverIndex.VERSION_MARK] : [];
+    const index = isHandover ? this.#index(parent, transactions) : mark;
+    // UPGRADE-3: the record comes first, because users may write to its namespace under version 1.
+    const all = recorded && index && [...recorded.map(hashed), ...transactions, ...index.map(hashed)];
+    if (all === undefined && !isLast) return false;
+    const built = all && buildBlock(this.#ports, members, output, all);
     if (built === undefined) {
       driver.feed({ type: "build-failed", epoch, view });
       return true;
@@ -140,9 +149,9 @@ export class Builder {
     return true;
   }
 
-  #index(parent: Header.Header, transactions: readonly HashedTransaction[]): readonly HashedTransaction[] | undefined {
+  #index(parent: Header.Header, transactions: readonly HashedTransaction[]): Transaction.Transaction[] | undefined {
     const index = this.#ports.indexer.indexOn(parent, HandoverIndex.listed(Payload.fromTransactions(transactions)));
-    return index && [{ ...index, hash: Transaction.hash(index) }];
+    return index && [index];
   }
 
   close(): void {
@@ -150,6 +159,10 @@ export class Builder {
     this.#cancels = [];
     this.#attempt = undefined;
   }
+}
+
+function hashed(transaction: Transaction.Transaction): HashedTransaction {
+  return { ...transaction, hash: Transaction.hash(transaction) };
 }
 
 interface OpenedBlock {

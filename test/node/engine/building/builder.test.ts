@@ -60,6 +60,7 @@ async function setUp(): Promise<SetUp> {
     leases: new LeaseBook(Genesis.hash(config)),
     knowsAllPayloads: () => world.knowsAllPayloads,
     indexer: { indexOn: () => world.index },
+    recorder: { isMarked: () => false, forHandover: () => [] },
     driver: {
       get state() {
         return state;
