@@ -19,10 +19,15 @@ const compiler = {
   },
 };
 
+/** These contracts are near the size limit, so they are optimized for size more than for gas. */
+const LARGE = ["contracts/StakeTable.sol", "contracts/L1LightClient.sol", "contracts/RemoteLightClient.sol"];
+const compact = { ...compiler, settings: { ...compiler.settings, optimizer: { enabled: true, runs: 500 } } };
+const profile = { compilers: [compiler], overrides: Object.fromEntries(LARGE.map((path) => [path, compact])) };
+
 export default defineConfig({
   plugins: [toolbox],
   paths: { sources: "contracts", tests: { mocha: "test/contracts", solidity: "test/contracts" } },
-  solidity: { profiles: { default: compiler, production: { ...compiler, isolated: true } } },
+  solidity: { profiles: { default: profile, production: { ...profile, isolated: true } } },
   networks: {
     default: { type: "edr-simulated", chainType: "l1", hardfork: "osaka", allowUnlimitedContractSize: false },
     osaka: { type: "edr-simulated", chainType: "l1", hardfork: "osaka" },

@@ -5,6 +5,7 @@ import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 
 import {ClientState, Finalization, ILightClient, LightClientConfig} from "./interfaces/ILightClient.sol";
+import {IRetirable} from "./interfaces/IRetirable.sol";
 import {CommitteeFiles} from "./libraries/CommitteeFile.sol";
 import {Merkle} from "./libraries/Merkle.sol";
 import {Certificate} from "./types/Certificate.sol";
@@ -17,16 +18,22 @@ import {VoteLib} from "./types/Vote.sol";
 /// @title LightClient
 /// @notice The logic shared by the light clients on all chains: certificates, checkpoints and freezing. See
 /// `ILightClient`. Derived contracts supply the committees.
-abstract contract LightClient is ILightClient {
+abstract contract LightClient is ILightClient, IRetirable {
     using SafeCast for uint256;
 
     /// @param file Keys of the installed committee.
     /// @param isFrozen Whether the client was frozen since the last resume.
     /// @param trustedFrom The lowest committee that is still trusted.
+    /// @param keepsCheckpoints Whether proofs work although the client is frozen, because no fork is suspected.
+    /// @param isRetired See `IRetirable`.
+    /// @param isEnding Whether a last height is set. It is here because `advance` reads this slot anyway.
     struct Trust {
         address file;
         bool isFrozen;
         uint64 trustedFrom;
+        bool keepsCheckpoints;
+        bool isRetired;
+        bool isEnding;
     }
 
     /// @dev The time left to slash a committee after trust in it ends. The trust period is U minus this margin.
@@ -90,6 +97,9 @@ abstract contract LightClient is ILightClient {
         }
     }
 
+    /// @dev Called at the end of `advance`.
+    function _afterAdvance() internal virtual {}
+
     /* THE MAIN PATH */
 
     /// @inheritdoc ILightClient
@@ -120,6 +130,7 @@ abstract contract LightClient is ILightClient {
 
     /// @inheritdoc ILightClient
     function advance(Header calldata header, Certificate calldata certificate) external {
+        _requireNotRetired();
         if (_trust.isFrozen) revert LightClientFrozen();
         _begin();
         ClientState memory current = _state;
@@ -139,6 +150,7 @@ abstract contract LightClient is ILightClient {
         if (header.nextCommittee != 0 && header.nextCommittee != header.committee) {
             _takeOver(header.nextCommittee, header.epoch + 1);
         }
+        _afterAdvance();
     }
 
     /// @inheritdoc ILightClient
@@ -165,7 +177,7 @@ abstract contract LightClient is ILightClient {
     /// @dev Stores the latest checkpoint, and also writes it to the ring if the previous ring entry is old enough. The
     /// ring position depends only on the time, so an entry survives at least 63 intervals however often the client
     /// advances.
-    function _store(bytes32 checkpoint, bytes32 blockHash, uint64 height, uint256 fresh) internal {
+    function _store(bytes32 checkpoint, bytes32 blockHash, uint64 height, uint256 fresh) internal virtual {
         (_state.height, _state.freshAt) = (uint256(height).toUint48(), uint48(fresh));
         _last = checkpoint;
         if (block.timestamp >= _state.keptAt + RING_INTERVAL) {
@@ -284,9 +296,26 @@ abstract contract LightClient is ILightClient {
 
     /// @dev FINAL-2: revokes trust in all existing committees, and deletes all checkpoints except `_last`.
     function _freeze() internal virtual {
-        (_trust.isFrozen, _trust.trustedFrom) = (true, _nextTrusted());
+        _revokeTrust(false);
         delete _ring;
+    }
+
+    /// @dev Freezes the client, and deletes nothing.
+    function _revokeTrust(bool keepsCheckpoints) internal virtual {
+        _requireNotRetired();
+        (_trust.isFrozen, _trust.keepsCheckpoints, _trust.trustedFrom) = (true, keepsCheckpoints, _nextTrusted());
         emit LightClientFroze(_state.committee);
+    }
+
+    /// @dev END-2. Trust in the committee ends too, so contracts and programs that only know of expiry stop as well.
+    function _retire() internal {
+        (_trust.isRetired, _trust.keepsCheckpoints) = (true, true);
+        _state.trustedUntil = uint48(Math.min(_state.trustedUntil, block.timestamp));
+        emit LightClientRetired(_state.height);
+    }
+
+    function _requireNotRetired() internal view {
+        if (_trust.isRetired) revert LightClientEnded(_state.height);
     }
 
     /// @dev Reverts unless the committee is installed and trusted.
@@ -309,7 +338,7 @@ abstract contract LightClient is ILightClient {
     /// @inheritdoc ILightClient
     function checkpointAt(uint256 position) public view returns (bytes32) {
         if (position < RING_SIZE) return _ring[position];
-        return position == RING_SIZE && !_trust.isFrozen ? _last : bytes32(0);
+        return position == RING_SIZE && (!_trust.isFrozen || _trust.keepsCheckpoints) ? _last : bytes32(0);
     }
 
     /// @inheritdoc ILightClient
@@ -335,6 +364,11 @@ abstract contract LightClient is ILightClient {
     /// @inheritdoc ILightClient
     function isFrozen() external view returns (bool) {
         return _trust.isFrozen;
+    }
+
+    /// @inheritdoc IRetirable
+    function isRetired() external view returns (bool) {
+        return _trust.isRetired;
     }
 
     /// @inheritdoc ILightClient

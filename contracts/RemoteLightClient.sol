@@ -23,6 +23,8 @@ contract RemoteLightClient is LightClient, IRemoteLightClient {
     /// @dev Lifting a freeze that L1 does not share requires an L1 block from at least this long after the freeze. That
     /// gives the relayer enough time to submit the evidence to L1.
     uint256 private constant UNSHARED_FREEZE = 1 days;
+    /// @dev How old an L1 block may be if it lifts a freeze or brings a resume. An OP Stack chain lags L1 by up to half of this.
+    uint256 private constant REVIVAL_AGE_MAX = 1 hours;
 
     IL1Block public immutable L1_BLOCK;
     address public immutable STAKE_TABLE;
@@ -73,36 +75,60 @@ contract RemoteLightClient is LightClient, IRemoteLightClient {
         bytes[][3] memory slots,
         Checkpoint calldata latest
     ) external {
+        _requireNotRetired();
         Memory.Slice[] memory fields = _fieldsOf(l1Header);
         bytes32 storageRoot = StorageProof.rootOf(fields.getStateRoot(), L1_LIGHT_CLIENT, account);
-        // `LightClient` stores `_state`, `_trust` and `_last` in slots 0 to 2. Solidity packs from the low-order bits.
-        uint256 state = StorageProof.valueOf(storageRoot, 0, slots[0]);
-        uint256 trust = StorageProof.valueOf(storageRoot, 1, slots[1]);
-        ClientState memory l1;
-        (l1.height, l1.epochShift, l1.committee) = (uint48(state), uint32(state >> 48), uint32(state >> 80));
-        bool isL1Frozen = uint8(trust >> 160) != 0;
+        (ClientState memory l1, Trust memory trust) = _unpack(
+            StorageProof.valueOf(storageRoot, 0, slots[0]),
+            StorageProof.valueOf(storageRoot, 1, slots[1])
+        );
         uint256 l1Time = fields.getTimestamp();
-        if (!_isOverruled(l1, isL1Frozen, l1Time)) revert LightClientNothingToAdopt(l1, isL1Frozen, l1Time);
-
-        // Unless L1 has simply advanced, it may have abandoned blocks that this client accepted. Freezing again also
-        // updates `frozenAt`, so that an older proof of L1's state cannot lift the new freeze.
-        if (isL1Frozen || l1.epochShift != _state.epochShift || l1.height <= _state.height) _freeze();
-        _state.epochShift = l1.epochShift;
-        if (isL1Frozen) return;
+        if (!trust.isRetired && !_isOverruled(l1, trust, l1Time)) {
+            l1.freshAt = 0;
+            revert LightClientNothingToAdopt(l1, trust.isFrozen, l1Time);
+        }
+        if (trust.isFrozen && !trust.isRetired) return _adoptFreeze(l1, trust);
 
         bytes32 last = bytes32(StorageProof.valueOf(storageRoot, 2, slots[2]));
         if (latest.hash() != last) revert LightClientWrongCheckpoint(latest.hash(), last);
-        (_trust.isFrozen, _trust.trustedFrom) = (false, uint64(trust >> 168));
-        _store(last, latest.blockHash, l1.height, Math.min(block.timestamp, uint48(state >> 160)));
-        _takeOver(l1.committee, l1.height / EPOCH_LENGTH + l1.epochShift);
+        bool isResumed = l1.epochShift != _state.epochShift;
+        // L1 may have been frozen again since an older block, and a client that missed the resume cannot tell.
+        if (!trust.isRetired && (_trust.isFrozen || isResumed) && l1Time + REVIVAL_AGE_MAX < block.timestamp) {
+            revert LightClientL1BlockTooOld(l1Time, block.timestamp - REVIVAL_AGE_MAX);
+        }
+
+        // Unless L1 has simply advanced, it may have abandoned blocks that this client accepted. Freezing again also
+        // updates `frozenAt`, so that an older proof of L1's state cannot lift the new freeze.
+        if (isResumed || (l1.height <= _state.height && !(trust.isRetired && last == _last))) _freeze();
+        _state.epochShift = l1.epochShift;
+        (_trust.isFrozen, _trust.keepsCheckpoints, _trust.trustedFrom) = (false, false, trust.trustedFrom);
+        _store(last, latest.blockHash, l1.height, Math.min(block.timestamp, l1.freshAt));
+        if (trust.isRetired) _retire();
+        else _takeOver(l1.committee, l1.height / EPOCH_LENGTH + l1.epochShift);
+    }
+
+    /// @dev REMOTE-4: `LightClient` stores `_state` and `_trust` in slots 0 and 1, and Solidity packs from the low-order
+    /// bits. A client of release 0.1.0 has zeros above `trustedFrom`.
+    function _unpack(uint256 slot0, uint256 slot1) private pure returns (ClientState memory l1, Trust memory trust) {
+        (l1.height, l1.epochShift, l1.committee) = (uint48(slot0), uint32(slot0 >> 48), uint32(slot0 >> 80));
+        l1.freshAt = uint48(slot0 >> 160);
+        (trust.isFrozen, trust.trustedFrom) = (uint8(slot1 >> 160) != 0, uint64(slot1 >> 168));
+        (trust.keepsCheckpoints, trust.isRetired) = (uint8(slot1 >> 232) != 0, uint8(slot1 >> 240) != 0);
+    }
+
+    function _adoptFreeze(ClientState memory l1, Trust memory trust) private {
+        // A resume that this client missed may have abandoned its checkpoints.
+        if (trust.keepsCheckpoints && l1.epochShift == _state.epochShift) _revokeTrust(true);
+        else _freeze();
+        _state.epochShift = l1.epochShift;
     }
 
     /// @dev REMOTE-3. On L1, only a resume ends a freeze, and a resume increases the epoch shift. A proof from before
     /// the freeze or the resume is therefore rejected.
-    function _isOverruled(ClientState memory l1, bool isL1Frozen, uint256 l1Time) private view returns (bool) {
+    function _isOverruled(ClientState memory l1, Trust memory trust, uint256 l1Time) private view returns (bool) {
         ClientState memory own = _state;
         if (l1.epochShift != own.epochShift) return l1.epochShift > own.epochShift;
-        if (isL1Frozen) return !_trust.isFrozen;
+        if (trust.isFrozen) return !_trust.isFrozen || (_trust.keepsCheckpoints && !trust.keepsCheckpoints);
         if (_trust.isFrozen) return l1Time >= frozenAt + UNSHARED_FREEZE;
         // Compare committees before heights: an outgoing committee may have signed a dead-end block at any height.
         if (l1.committee != own.committee) return l1.committee > own.committee;
@@ -127,8 +153,8 @@ contract RemoteLightClient is LightClient, IRemoteLightClient {
         return type(uint64).max;
     }
 
-    function _freeze() internal override {
-        super._freeze();
+    function _revokeTrust(bool keepsCheckpoints) internal override {
+        super._revokeTrust(keepsCheckpoints);
         frozenAt = uint48(block.timestamp);
     }
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.30;
 
+import {Attendance} from "./Attendance.sol";
+import {IAttendance} from "./interfaces/IAttendance.sol";
 import {Evidence, ISlasher} from "./interfaces/ISlasher.sol";
 import {IL1LightClient} from "./interfaces/IL1LightClient.sol";
 import {IStakeTable} from "./interfaces/IStakeTable.sol";
@@ -15,12 +17,14 @@ import {Domain} from "./types/Domain.sol";
 contract Slasher is ISlasher {
     IStakeTable public immutable STAKE_TABLE;
     IL1LightClient public immutable LIGHT_CLIENT;
+    IAttendance public immutable ATTENDANCE;
     uint48 private immutable UNBONDING;
     bytes32 private immutable DOMAIN;
 
     constructor(IStakeTable stakeTable, IL1LightClient lightClient) {
         STAKE_TABLE = stakeTable;
         LIGHT_CLIENT = lightClient;
+        ATTENDANCE = new Attendance(stakeTable, lightClient);
         UNBONDING = stakeTable.UNBONDING();
         DOMAIN = lightClient.DOMAIN();
     }

@@ -9,7 +9,8 @@ import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 import {SafeCast} from "@openzeppelin/contracts/utils/math/SafeCast.sol";
 import {Checkpoints} from "@openzeppelin/contracts/utils/structs/Checkpoints.sol";
 
-import {IStakeTable, Key, Listing, StakeTableConfig, Ticket, Validator} from "./interfaces/IStakeTable.sol";
+import {ISlasher} from "./interfaces/ISlasher.sol";
+import {IStakeTable, Key, KeyChange, Listing, StakeTableConfig, Ticket, Validator} from "./interfaces/IStakeTable.sol";
 import {BLS} from "./libraries/BLS.sol";
 import {CommitteeLib} from "./types/Committee.sol";
 import {Domain} from "./types/Domain.sol";
@@ -19,8 +20,8 @@ import {Register} from "./types/Register.sol";
 /// @notice Stake, validators, voting keys, seats and committees. `IStakeTable.sol` documents each function, setting and
 /// struct. U is the unbonding period.
 ///
-/// Operators manage their own validators, delegators manage their own stake, and only `SLASHER` can slash.
-/// Anyone can call the other functions. `withdraw` and `withdrawBond` pay the owner, regardless of the caller.
+/// Operators manage their own validators, delegators manage their own stake, only `SLASHER` can slash, and only its
+/// `Attendance` can remove a seat. Anyone can call the other functions. `withdraw` and `withdrawBond` pay the owner, regardless of the caller.
 ///
 /// This contract holds all tokens. A validator's pool has `assets`, and its delegators own `shares` of them.
 /// Stake that leaves the pool becomes a ticket: an amount of tokens that is due U later. The operator's bond is a
@@ -32,16 +33,31 @@ import {Register} from "./types/Register.sol";
 /// `_penaltyAt`, and `withdraw` takes the same fraction of each ticket. So a small validator's isolated mistake costs
 /// little, but validators that offend together with a third of the stake lose everything.
 ///
-/// Validators take and leave the 100 seats at any time. Once a day, or earlier after a slash, `rotate`
+/// Validators take and leave the 100 seats at any time. Once a day, or earlier after a slash or a freeze, `rotate`
 /// turns the seated validators into the next committee, with weights in proportion to their stake. It emits the list of
 /// members and stores only its commitment.
 ///
-/// Loops run over the 100 seats or, in `reward` and `list`, over a list that the caller supplies.
+/// Loops run over the 100 seats or, in `reward` and `list`, over a list that the caller supplies. `withdraw` loops over
+/// the keys that slashed a validator, of which at most one is seated in each `KEY_DELAY`.
 contract StakeTable is IStakeTable {
     using Checkpoints for Checkpoints.Trace208;
     using CommitteeLib for bytes;
     using SafeCast for uint256;
     using SafeERC20 for IERC20;
+
+    /// @param seatedAt When the key was first in a committee. For the others, see `Key`.
+    struct KeyRecord {
+        uint32 id;
+        uint48 endedAt;
+        uint48 seatedAt;
+        bytes32[3] point;
+    }
+
+    /// @dev The tickets that a slash reaches: those opened from `openedFrom` on that were not due at `provenAt`.
+    struct Reach {
+        uint48 openedFrom;
+        uint48 provenAt;
+    }
 
     uint256 private constant WAD = 1e18;
     uint256 private constant SEATS = 100;
@@ -52,6 +68,9 @@ contract StakeTable is IStakeTable {
     uint256 private constant MIN_PENALTY = 0.01e18;
     /// @dev The penalty reaches 100% when a third of the stake is slashed together.
     uint256 private constant CORRELATION = 3;
+    /// @dev A recovery needs a new committee too, even after a quorum was slashed, so the floor must be below a third.
+    uint256 private constant FLOOR_DIVISOR = 4;
+    uint256 private constant KEY_DELAY_ROTATIONS = 2;
     /// @dev Unowned shares that prevent an inflation attack, in which the first delegator cheaply makes shares so
     /// expensive that later delegators receive none.
     uint256 private constant VIRTUAL_SHARES = 1000;
@@ -91,10 +110,18 @@ contract StakeTable is IStakeTable {
     /// @dev Time => sum of all stake that has left the pool for tickets so far.
     mapping(uint32 id => Checkpoints.Trace208) private _undelegated;
     mapping(address owner => mapping(uint32 id => uint256)) public sharesOf;
-    mapping(bytes32 keyHash => Key) private _keys;
+    mapping(bytes32 keyHash => KeyRecord) private _keys;
     mapping(uint256 number => Ticket) private _tickets;
     /// @dev The account that may become the validator's next operator.
     mapping(uint32 id => address) private _offeredTo;
+    mapping(uint32 id => KeyChange) private _keyChanges;
+    /// @dev Bit i is set unless a committee has had the newest key of the validator in seat i. It saves `rotate` from
+    /// reading the other seats' key records. The top bit is always set, because refilling an empty slot is expensive.
+    uint256 private _seatsWithNewKeys = 1 << 255;
+    /// @dev One entry for each key that slashed the validator, and each reaches further back than the one before.
+    mapping(uint32 id => Reach[]) private _reaches;
+    mapping(uint32 id => bytes) public networkOf;
+    mapping(uint64 committee => uint256) public randomnessOf;
 
     constructor(StakeTableConfig memory config) {
         if (config.slasher == address(0)) revert StakeTableConfigInvalid("slasher");
@@ -138,8 +165,15 @@ contract StakeTable is IStakeTable {
 
     function setKey(uint32 id, bytes calldata key, bytes32[8] calldata possession) external {
         Validator storage self = _requireOperator(id);
-        _keys[self.keyHash].endedAt = uint48(block.timestamp);
+        KeyChange storage change = _keyChanges[id];
+        // A key that is replaced while it still waits is never used.
+        if (block.timestamp >= change.effectiveAt) change.previous = self.keyHash;
+        else _keys[self.keyHash].endedAt = uint48(block.timestamp);
+        uint48 effectiveAt = uint48(block.timestamp + KEY_DELAY());
+        (change.effectiveAt, _keys[change.previous].endedAt) = (effectiveAt, effectiveAt);
+        if (self.seat != 0) _seatsWithNewKeys |= uint256(1) << (self.seat - 1);
         _takeKey(id, key, possession);
+        emit KeyScheduled(id, self.keyHash, effectiveAt);
     }
 
     function setCommission(uint32 id, uint16 commission) external {
@@ -221,19 +255,21 @@ contract StakeTable is IStakeTable {
         bytes32[4] memory point;
         // Adding the key to zero unpacks it.
         bytes32 keyHash = BLS.addKey(point, key, 0);
-        Key storage record = _keys[keyHash];
+        KeyRecord storage record = _keys[keyHash];
         if (record.id != 0) revert StakeTableKeyKnown(keyHash, record.id);
         bytes32 domain = Domain.registration(block.chainid, address(this));
         bytes32 digest = Domain.digest(domain, Register(msg.sender, keyHash).hash());
         if (!BLS.verify(point, digest, possession)) revert StakeTablePossessionUnproven(keyHash);
 
         record.id = id;
+        record.point = abi.decode(key, (bytes32[3]));
         _validators[id].keyHash = keyHash;
         emit KeyChanged(id, keyHash, key);
     }
 
     function _announce(uint32 id, bytes calldata network) private {
         if (network.length > NETWORK_BYTES_MAX) revert StakeTableNetworkTooLong(network.length, NETWORK_BYTES_MAX);
+        networkOf[id] = network;
         emit Announced(id, network);
     }
 
@@ -312,9 +348,7 @@ contract StakeTable is IStakeTable {
         _requireTime(due.unlockAt);
         Validator storage self = _validators[due.id];
         uint256 burned;
-        // A slash applies to the tickets that were opened before it and are not due yet. A ticket from the same second
-        // was opened before it, because a slash freezes the pool.
-        if (due.openedAt <= self.slashedAt && self.slashedAt < due.unlockAt) {
+        if (isTicketSlashed(number)) {
             if (!self.settled) revert StakeTableNotSettled(due.id);
             burned = Math.mulDiv(due.amount, self.penalty, WAD, Math.Rounding.Ceil);
         }
@@ -377,6 +411,7 @@ contract StakeTable is IStakeTable {
         _freeSeatOf(_seats[seat]);
         _seats[seat] = id;
         self.seat = seat + 1;
+        _seatsWithNewKeys |= uint256(1) << seat;
         emit SeatTaken(seat, id);
     }
 
@@ -385,14 +420,24 @@ contract StakeTable is IStakeTable {
         _freeSeatOf(id);
     }
 
+    function removeSeat(uint32 id) external {
+        if (msg.sender != address(ISlasher(SLASHER).ATTENDANCE())) revert StakeTableNotAttendance(msg.sender);
+        if (_validators[id].seat == 0) revert StakeTableSeatNotHeld(id);
+
+        _freeSeatOf(id);
+        // WORK-6: without new committees the light client would expire, which is worse than a dead seat.
+        _weigh();
+    }
+
     function rotate() external returns (uint64 id) {
         bool isDue = block.timestamp >= nextRotationAt();
-        if (!isDue && !_mayRotateEarly) revert StakeTableTooEarly(block.timestamp, nextRotationAt());
+        if (!isDue && !_mayRotateEarly && !_isTrustRevoked()) {
+            revert StakeTableTooEarly(block.timestamp, nextRotationAt());
+        }
         (, uint48 lastBlock, ) = _committees.latestCheckpoint();
         // A second committee would overwrite the first one's entry.
         if (lastBlock == block.number) revert StakeTableBlockHasCommittee(lastBlock);
         (bytes memory members, uint256 stake) = _members();
-        if (lastBlock == 0 && stake < MIN_FIRST_STAKE) revert StakeTableStakeTooLow(stake, MIN_FIRST_STAKE);
 
         _mayRotateEarly = false;
         // An early committee excludes the stake that was just slashed. Using its smaller total would raise f for other
@@ -400,35 +445,64 @@ contract StakeTable is IStakeTable {
         if (isDue) (_rotatedAt, _committeeStake) = (uint48(block.timestamp), stake.toUint120());
         _committees.push(uint48(block.number), CommitteeLib.commitment(block.timestamp, members));
         id = committeeCount();
+        randomnessOf[id] = block.prevrandao;
         emit CommitteeCreated(id, block.prevrandao, stake, members);
     }
 
+    /// @dev Whether a freeze has ended trust in every committee. The resume then needs a new one, and should not wait for it.
+    function _isTrustRevoked() private view returns (bool) {
+        return SLASHER.code.length != 0 && ISlasher(SLASHER).LIGHT_CLIENT().trustedFrom() > committeeCount();
+    }
+
     /// @dev The members of a new committee, in the order of their seats, and the stake behind them.
-    function _members() private view returns (bytes memory members, uint256 stake) {
+    function _members() private returns (bytes memory members, uint256 stake) {
+        uint256[SEATS] memory weights;
+        (weights, stake) = _weigh();
         members = CommitteeLib.allocate();
+        uint256 size;
+        uint256 withNewKeys = _seatsWithNewKeys;
+        unchecked {
+            for (uint256 i = 0; i < SEATS; ++i) {
+                if (weights[i] == 0) continue;
+                uint32 id = _seats[i];
+                bytes32 keyHash = _validators[id].keyHash;
+                if ((withNewKeys >> i) & 1 != 0) {
+                    if (block.timestamp < _keyChanges[id].effectiveAt) keyHash = _keyChanges[id].previous;
+                    else withNewKeys ^= 1 << i;
+                    if (_keys[keyHash].seatedAt == 0) _keys[keyHash].seatedAt = uint48(block.timestamp);
+                }
+                members.put(size++, id, weights[i], keyHash);
+            }
+        }
+        _seatsWithNewKeys = withNewKeys;
+        // `splice` keeps the range that it is given.
+        return (Bytes.splice(members, 0, size * CommitteeLib.MEMBER_BYTES), stake);
+    }
+
+    /// @dev STAKE-6: each seat's weight, or zero if it is left out. Reverts unless the seats can form a committee.
+    function _weigh() private view returns (uint256[SEATS] memory weights, uint256 stake) {
         uint256 size;
         // Nothing overflows: there are 100 seats, and a pool's assets fit 128 bits.
         unchecked {
             uint256 largest;
             for (uint256 i = 0; i < SEATS; ++i) {
                 uint256 assets = _validators[_seats[i]].assets;
+                // The seat is free, or delegators have left since it was taken.
+                if (assets < MIN_SEAT_STAKE) continue;
+                weights[i] = assets;
                 if (assets > largest) largest = assets;
             }
             for (uint256 i = 0; i < SEATS; ++i) {
-                uint32 id = _seats[i];
-                Validator storage self = _validators[id];
-                uint256 assets = self.assets;
-                // The seat is free, or delegators have left since it was taken.
-                if (assets < MIN_SEAT_STAKE) continue;
+                uint256 assets = weights[i];
+                if (assets == 0) continue;
                 uint256 weight = (assets * WEIGHT_MAX) / largest;
-                if (weight == 0) continue;
-                members.put(size++, id, weight, self.keyHash);
-                stake += assets;
+                weights[i] = weight;
+                if (weight != 0) (size, stake) = (size + 1, stake + assets);
             }
         }
         if (size < MEMBERS_MIN) revert StakeTableMembersTooFew(size, MEMBERS_MIN);
-        // `splice` keeps the range that it is given.
-        return (Bytes.splice(members, 0, size * CommitteeLib.MEMBER_BYTES), stake);
+        uint256 least = committeeCount() == 0 ? MIN_FIRST_STAKE : MIN_COMMITTEE_STAKE();
+        if (stake < least) revert StakeTableStakeTooLow(stake, least);
     }
 
     /// @dev Does nothing if the validator has no seat.
@@ -444,16 +518,15 @@ contract StakeTable is IStakeTable {
 
     function slash(bytes32 keyHash, address reporter) external returns (bool done) {
         if (msg.sender != SLASHER) revert StakeTableNotSlasher(msg.sender, SLASHER);
-        Key memory key = _keys[keyHash];
+        KeyRecord storage key = _keys[keyHash];
         Validator storage self = _validators[key.id];
-        // Return instead of reverting, so that one key cannot block the others in the evidence. Before the first
-        // committee, f is undefined.
-        if (key.id == 0 || self.slashedAt != 0 || committeeCount() == 0) return false;
-        if (!_isLiable(key.endedAt) || !_isLiable(self.exitedAt)) return false;
-        uint256 fraction = _fractionOf(key.id);
+        // Return instead of reverting, so that one key cannot block the others in the evidence.
+        if (key.seatedAt == 0 || !_isLiable(key.endedAt) || !_isLiable(self.exitedAt)) return false;
+        if (self.slashedAt != 0) return _extendSlash(key.id, keyHash, key.seatedAt);
+        uint256 fraction = _fractionOf(self.assets + _inTickets(key.id, key.seatedAt, block.timestamp));
 
         self.slashedAt = uint48(block.timestamp);
-        _slashedFractions.push(uint48(block.timestamp), (_slashedFractions.latest() + fraction).toUint208());
+        _addSlash(key.id, key.seatedAt, fraction);
         // Set this even if the seat is already free: a validator that has just exited is still in the committee.
         _mayRotateEarly = true;
         emit ValidatorSlashed(key.id, keyHash, reporter, fraction);
@@ -461,6 +534,23 @@ contract StakeTable is IStakeTable {
 
         TOKEN.safeTransfer(reporter, REPORTER_REWARD);
         return true;
+    }
+
+    /// @dev SLASH-6. Otherwise an offender could undelegate, and shield that ticket by having a newer key slashed first.
+    function _extendSlash(uint32 id, bytes32 keyHash, uint48 seatedAt) private returns (bool) {
+        Reach[] storage reaches = _reaches[id];
+        uint256 added = _inTickets(id, seatedAt, reaches[reaches.length - 1].openedFrom - 1);
+        if (added == 0) return false;
+        uint256 fraction = _fractionOf(added);
+
+        _addSlash(id, seatedAt, fraction);
+        emit SlashExtended(id, keyHash, fraction);
+        return true;
+    }
+
+    function _addSlash(uint32 id, uint48 seatedAt, uint256 fraction) private {
+        _reaches[id].push(Reach(seatedAt, uint48(block.timestamp)));
+        _slashedFractions.push(uint48(block.timestamp), (_slashedFractions.latest() + fraction).toUint208());
     }
 
     function settle(uint32 id) external returns (uint256 part) {
@@ -484,15 +574,19 @@ contract StakeTable is IStakeTable {
         return endedAt == 0 || block.timestamp < endedAt + UNBONDING;
     }
 
-    /// @dev f: the stake that a slash would affect now, which is the pool and all tickets that are not due yet, divided
-    /// by the stake of the last daily committee.
-    function _fractionOf(uint32 id) private view returns (uint256) {
-        // Count the tickets opened within the last U. An exit makes some of them due earlier, but never while the
-        // validator can still be slashed.
-        uint256 inTickets =
-            _undelegated[id].latest() - _undelegated[id].upperLookupRecent(uint48(block.timestamp - UNBONDING));
+    /// @dev The stake in tickets that were opened from `first` to `last`, and are not due yet.
+    function _inTickets(uint32 id, uint256 first, uint256 last) private view returns (uint256) {
+        // An exit makes some tickets due earlier than U after they were opened, but never while the validator can still
+        // be slashed.
+        uint256 before = Math.max(first, block.timestamp - UNBONDING + 1) - 1;
+        if (last <= before) return 0;
+        return _undelegated[id].upperLookupRecent(uint48(last)) - _undelegated[id].upperLookupRecent(uint48(before));
+    }
+
+    /// @dev f: the stake that a slash affects, divided by the stake of the last daily committee.
+    function _fractionOf(uint256 stake) private view returns (uint256) {
         // `_committeeStake` is zero before the first committee. Only `penalty` can get here that early.
-        return Math.min(WAD, ((_validators[id].assets + inTickets) * WAD) / Math.max(1, _committeeStake));
+        return Math.min(WAD, (stake * WAD) / Math.max(1, _committeeStake));
     }
 
     /// @dev Sum of f over all slashes less than U before or after the given time. The window is symmetric, so two
@@ -522,11 +616,38 @@ contract StakeTable is IStakeTable {
     }
 
     function keyOf(bytes32 keyHash) external view returns (Key memory) {
-        return _keys[keyHash];
+        return Key(_keys[keyHash].id, _keys[keyHash].endedAt);
+    }
+
+    function keyBytes(bytes32 keyHash) external view returns (bytes memory key) {
+        if (_keys[keyHash].id != 0) key = abi.encode(_keys[keyHash].point);
+    }
+
+    function keySeatedAt(bytes32 keyHash) external view returns (uint48) {
+        return _keys[keyHash].seatedAt;
+    }
+
+    function keyChange(uint32 id) external view returns (KeyChange memory) {
+        return _keyChanges[id];
     }
 
     function ticket(uint256 number) external view returns (Ticket memory) {
         return _tickets[number];
+    }
+
+    function ticketCount() external view returns (uint256) {
+        return _ticketCount;
+    }
+
+    function isTicketSlashed(uint256 number) public view returns (bool) {
+        Ticket storage self = _tickets[number];
+        // A ticket from the second of the slash was opened before it, because a slash freezes the pool.
+        if (self.openedAt > _validators[self.id].slashedAt) return false;
+        Reach[] storage reaches = _reaches[self.id];
+        for (uint256 i = 0; i < reaches.length; ++i) {
+            if (reaches[i].openedFrom <= self.openedAt) return reaches[i].provenAt < self.unlockAt;
+        }
+        return false;
     }
 
     function seats() external view returns (uint32[SEATS] memory) {
@@ -546,7 +667,8 @@ contract StakeTable is IStakeTable {
     function penalty(uint32 id) public view returns (uint256 expected, uint256 most) {
         uint48 slashTime = _validators[id].slashedAt;
         if (slashTime != 0) return _penaltyAt(slashTime, _slashedAround(slashTime));
-        return _penaltyAt(block.timestamp, _slashedAround(block.timestamp) + _fractionOf(id));
+        uint256 fraction = _fractionOf(_validators[id].assets + _inTickets(id, 0, block.timestamp));
+        return _penaltyAt(block.timestamp, _slashedAround(block.timestamp) + fraction);
     }
 
     function committeeCount() public view returns (uint64) {
@@ -561,6 +683,14 @@ contract StakeTable is IStakeTable {
 
     function nextRotationAt() public view returns (uint256) {
         return uint256(_rotatedAt) + ROTATION_INTERVAL;
+    }
+
+    function MIN_COMMITTEE_STAKE() public view returns (uint256) {
+        return MIN_FIRST_STAKE / FLOOR_DIVISOR;
+    }
+
+    function KEY_DELAY() public view returns (uint256) {
+        return KEY_DELAY_ROTATIONS * ROTATION_INTERVAL;
     }
 
     function _requireTime(uint256 time) private view {

@@ -6,6 +6,7 @@ import {SafeERC20} from "@openzeppelin/contracts/token/ERC20/utils/SafeERC20.sol
 import {ReentrancyGuardTransient} from "@openzeppelin/contracts/utils/ReentrancyGuardTransient.sol";
 
 import {ILightClient} from "./interfaces/ILightClient.sol";
+import {IRetirable} from "./interfaces/IRetirable.sol";
 import {ClosedProof, ISwaps, Leg, Swap} from "./interfaces/ISwaps.sol";
 import {Confirmation} from "./libraries/Confirmation.sol";
 import {ConfirmedTransaction} from "./types/Confirmation.sol";
@@ -46,8 +47,9 @@ contract Swaps is ISwaps, ReentrancyGuardTransient {
         if (msg.sender != side.payer) revert SwapsNotPayer(msg.sender, side.payer);
         if (!LIGHT_CLIENT.isLive(LOCK_AGE_MAX)) revert SwapsClientStale(LIGHT_CLIENT.freshAt());
         if (swap.key == 0 || swap.key == LAST_KEY) revert SwapsKeyInvalid(swap.key);
-        uint64 last = LIGHT_CLIENT.state().height + AHEAD_MAX;
-        if (swap.until == 0 || swap.until > last) revert SwapsEndInvalid(swap.until, last);
+        uint64 height = LIGHT_CLIENT.state().height;
+        uint64 last = height + AHEAD_MAX;
+        if (swap.until <= height || swap.until > last) revert SwapsEndInvalid(swap.until, last);
         bytes32 id = _move(swap, leg, State.None, State.Locked);
         emit SwapLocked(id, leg, side.payer);
 
@@ -93,12 +95,22 @@ contract Swaps is ISwaps, ReentrancyGuardTransient {
         Leg calldata side = swap.legs[leg];
         if (msg.sender != side.payee) {
             uint256 freshAt = LIGHT_CLIENT.freshAt();
-            if (msg.sender != side.payer || block.timestamp < freshAt + RETURN_AGE) {
+            if (msg.sender != side.payer || (block.timestamp < freshAt + RETURN_AGE && !_isAfterEnd(swap))) {
                 revert SwapsNotReturnable(msg.sender, freshAt);
             }
         }
 
         _refund(swap, leg);
+    }
+
+    /// @dev Whether the client has retired before the swap's window began, so that no secret can ever be proven.
+    function _isAfterEnd(Swap calldata swap) private view returns (bool) {
+        // A client of release 0.1.0 reverts.
+        try IRetirable(address(LIGHT_CLIENT)).isRetired() returns (bool isRetired) {
+            return isRetired && swap.until != 0 && _lastHandoverBefore(swap.until) >= LIGHT_CLIENT.state().height;
+        } catch {
+            return false;
+        }
     }
 
     function _release(Swap calldata swap, uint8 leg) private {

@@ -42,8 +42,6 @@ const COPIED = [
   "deploy/cluster.yaml",
   "deploy/parameters",
 ];
-/** The package has one set of compiler input for all contracts. */
-const BUILD_INFO_ID = "contracts";
 
 interface Repository {
   readonly exports: Readonly<Record<string, string>>;
@@ -147,13 +145,13 @@ function compileSdk(entries: readonly string[], { noCheck }: { readonly noCheck:
 
 /** Writes the ABI of each deployable contract, both as JSON and as a typed constant for viem. Returns the JSON files. */
 function writeAbis(): readonly string[] {
-  const { contracts, buildInfo } = describeContracts();
+  const { contracts, buildInfos } = describeContracts();
   const constants: string[] = [];
   const types: string[] = [];
   const files = contracts.map((contract) => {
     const { contractName, sourceName, abi } = contract;
     const path = join("artifacts", sourceName, `${contractName}.json`);
-    write(path, JSON.stringify({ ...contract, buildInfoId: BUILD_INFO_ID }));
+    write(path, JSON.stringify(contract));
     const constant = `${contractName.replace(/^[A-Z][0-9]?/, (first) => first.toLowerCase())}Abi`;
     constants.push(`export const ${constant} = ${JSON.stringify(abi)};\n`);
     types.push(`export declare const ${constant}: ${typeOf(abi)};\n`);
@@ -161,7 +159,7 @@ function writeAbis(): readonly string[] {
   });
   write("abi.js", constants.join(""));
   write("abi.d.ts", types.join(""));
-  write(`artifacts/build-info/${BUILD_INFO_ID}.json`, JSON.stringify(buildInfo));
+  for (const [id, buildInfo] of buildInfos) write(`artifacts/build-info/${id}.json`, JSON.stringify(buildInfo));
   return files;
 }
 

@@ -6,6 +6,7 @@ import { globSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { basename, join } from "node:path";
 
+import { id } from "ethers";
 import { runTypeChain } from "typechain";
 import { z } from "zod";
 
@@ -23,12 +24,13 @@ export interface Contract {
   /** The name of the source in the compiler's input. */
   readonly inputSourceName: string;
   readonly abi: unknown;
+  readonly buildInfoId: string;
 }
 
 export interface Contracts {
   readonly contracts: readonly Contract[];
-  /** What `crema deploy sources` gives to block explorers. */
-  readonly buildInfo: { readonly solcLongVersion: string; readonly input: object };
+  /** What `crema deploy sources` gives to block explorers, by id. Contracts with other compiler settings have their own. */
+  readonly buildInfos: ReadonlyMap<string, { readonly solcLongVersion: string; readonly input: object }>;
 }
 
 const outputSchema = z.object({
@@ -36,9 +38,12 @@ const outputSchema = z.object({
   contracts: z.record(z.string(), z.record(z.string(), z.object({ abi: z.unknown() }))).default({}),
 });
 
-const configSchema = z.object({
-  solidity: z.object({ profiles: z.object({ default: z.object({ settings: z.record(z.string(), z.unknown()) }) }) }),
+const compilerSchema = z.object({ settings: z.record(z.string(), z.unknown()) });
+const profileSchema = z.object({
+  compilers: z.tuple([compilerSchema]),
+  overrides: z.record(z.string(), compilerSchema),
 });
+const configSchema = z.object({ solidity: z.object({ profiles: z.object({ default: profileSchema }) }) });
 
 const OPEN_ZEPPELIN = "@openzeppelin/contracts";
 const read = (path: string): string => readFileSync(join(ROOT, path), "utf8");
@@ -49,8 +54,8 @@ export function describeContracts(): Contracts {
   const solc = z.custom<Solc>().parse(require("solc"));
   const { version } = z.object({ version: z.string() }).parse(require(`${OPEN_ZEPPELIN}/package.json`));
   const library = `npm/${OPEN_ZEPPELIN}@${version}/`;
-  const compiler = configSchema.parse(hardhatConfig).solidity.profiles.default;
-  const settings = { ...compiler.settings, remappings: [`project/:${OPEN_ZEPPELIN}/=${library}`] };
+  const { compilers, overrides } = configSchema.parse(hardhatConfig).solidity.profiles.default;
+  const remappings = [`project/:${OPEN_ZEPPELIN}/=${library}`];
 
   const paths = globSync("contracts/{,examples/}*.sol", { cwd: ROOT }).sort();
   const sources = new Map(paths.map((path) => [`project/${path}`, { content: read(path) }]));
@@ -59,26 +64,28 @@ export function describeContracts(): Contracts {
     sources.set(name, { content });
     return { contents: content };
   };
-  const inputFor = (outputs: readonly string[]): object => ({
+  const inputFor = (outputs: readonly string[], { settings } = compilers[0]): object => ({
     language: "Solidity",
-    settings: { ...settings, outputSelection: { "*": { "*": outputs } } },
+    settings: { ...settings, remappings, outputSelection: { "*": { "*": outputs } } },
     sources: Object.fromEntries(sources),
   });
   const output = outputSchema.parse(JSON.parse(solc.compile(JSON.stringify(inputFor(["abi"])), { import: load })));
   const errors = output.errors.filter(({ severity }) => severity === "error");
   if (errors.length > 0) throw new Error(errors.map(({ formattedMessage }) => formattedMessage).join("\n"));
 
+  const solcLongVersion = solc.version().replace(/\.Emscripten.*/, "");
+  const buildInfos = new Map<string, { solcLongVersion: string; input: object }>();
   const contracts = paths.map((sourceName) => {
     const [contractName, inputSourceName] = [basename(sourceName, ".sol"), `project/${sourceName}`];
     const abi = output.contracts[inputSourceName]?.[contractName]?.abi;
     if (abi === undefined) throw new Error(`${sourceName} has no contract named ${contractName}`);
-    return { contractName, sourceName, inputSourceName, abi };
+    const compiler = overrides[sourceName] ?? compilers[0];
+    const buildInfoId = id(JSON.stringify(compiler)).slice(2, 10);
+    const input = inputFor(["abi", "evm.bytecode", "evm.deployedBytecode"], compiler);
+    buildInfos.set(buildInfoId, { solcLongVersion, input });
+    return { contractName, sourceName, inputSourceName, abi, buildInfoId };
   });
-  const solcLongVersion = solc.version().replace(/\.Emscripten.*/, "");
-  return {
-    contracts,
-    buildInfo: { solcLongVersion, input: inputFor(["abi", "evm.bytecode", "evm.deployedBytecode"]) },
-  };
+  return { contracts, buildInfos };
 }
 
 /** Writes the contracts' types for ethers where Hardhat would, from files that have their ABIs. */

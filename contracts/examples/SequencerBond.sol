@@ -6,9 +6,8 @@ import {SafeERC20} from "@openzeppelin/contracts/token/ERC20/utils/SafeERC20.sol
 import {BlockHeader} from "@openzeppelin/contracts/utils/BlockHeader.sol";
 import {ECDSA} from "@openzeppelin/contracts/utils/cryptography/ECDSA.sol";
 import {EIP712} from "@openzeppelin/contracts/utils/cryptography/EIP712.sol";
-import {Memory} from "@openzeppelin/contracts/utils/Memory.sol";
 
-import {IGame, IPortal} from "../interfaces/IOpStack.sol";
+import {IGame, IPausable, IPortal} from "../interfaces/IOpStack.sol";
 import {SequencerStatement} from "../libraries/SequencerStatement.sol";
 
 /// @notice Immutable deployment settings of a bond.
@@ -43,6 +42,10 @@ contract SequencerBond is EIP712 {
     using SafeERC20 for IERC20;
 
     event WithdrawalRequested(uint256 withdrawableAt);
+    /// @notice The portal was paused, so the bond stays slashable for longer.
+    event WithdrawalPostponed(uint256 withdrawableAt);
+    /// @notice The game's block descends from this one.
+    event AncestorProven(IGame indexed game, uint64 number, bytes32 blockHash);
     /// @notice The bond was forfeited.
     /// @param number The block number of the offence.
     event BondBroken(uint64 indexed number, address indexed reporter, uint256 amount);
@@ -55,12 +58,19 @@ contract SequencerBond is EIP712 {
     error SequencerBondGameInvalid(IGame game);
     /// @notice The game's claim does not match this block.
     error SequencerBondWrongOutput(bytes32 given, bytes32 claimed);
+    /// @notice Each header must be the parent of the one before it, and there must be at least one.
+    error SequencerBondNotParent(bytes32 given, bytes32 parent);
+    error SequencerBondPaused();
+    /// @notice The portal is not paused, or no withdrawal is due within `PAUSE_GRACE`.
+    error SequencerBondNothingToPostpone();
     error SequencerBondAlreadyBroken();
     /// @notice The bond cannot be withdrawn before `required`, which is zero if no withdrawal was requested.
     error SequencerBondTooEarly(uint256 time, uint256 required);
 
     /// @notice Longer than any dispute game, so that the last signed blocks can still be disproven.
     uint256 public constant WITHDRAWAL_DELAY = 30 days;
+    /// @notice How long the bond stays after `postponeWithdrawal`.
+    uint256 public constant PAUSE_GRACE = 7 days;
     uint256 private constant REPORTER_DIVISOR = 10;
 
     IERC20 public immutable TOKEN;
@@ -74,6 +84,8 @@ contract SequencerBond is EIP712 {
     bool public isBroken;
     /// @notice When the bond can be withdrawn; zero until the owner requests it.
     uint256 public withdrawableAt;
+    /// @notice Whether `proveAncestors` has shown that a game's block descends from this one.
+    mapping(IGame game => mapping(bytes32 blockHash => bool)) public isAncestor;
 
     constructor(SequencerBondConfig memory config) EIP712("Crema", "1") {
         if (config.amount == 0) revert SequencerBondConfigInvalid("amount");
@@ -107,11 +119,23 @@ contract SequencerBond is EIP712 {
         emit WithdrawalRequested(withdrawableAt);
     }
 
-    /// @notice Pays the bond back to its owner, `WITHDRAWAL_DELAY` after `requestWithdrawal`. Anyone may call it.
+    /// @notice While the portal is paused, no game can slash the bond. Anyone may then call this, to have `PAUSE_GRACE`
+    /// for a report.
+    function postponeWithdrawal() external {
+        uint256 until = block.timestamp + PAUSE_GRACE;
+        if (withdrawableAt == 0 || withdrawableAt >= until || !_isPaused()) revert SequencerBondNothingToPostpone();
+
+        withdrawableAt = until;
+        emit WithdrawalPostponed(until);
+    }
+
+    /// @notice Pays the bond back to its owner, `WITHDRAWAL_DELAY` after `requestWithdrawal`. Anyone may call it, unless
+    /// the portal is paused.
     function withdraw() external {
         if (withdrawableAt == 0 || block.timestamp < withdrawableAt) {
             revert SequencerBondTooEarly(block.timestamp, withdrawableAt);
         }
+        if (_isPaused()) revert SequencerBondPaused();
         // A slashed bond has been paid out, so in that case this only returns tokens that arrived afterwards.
         TOKEN.safeTransfer(OWNER, TOKEN.balanceOf(address(this)));
     }
@@ -131,7 +155,7 @@ contract SequencerBond is EIP712 {
     }
 
     /// @notice Slashes the bond if the sequencer signed a block that is not canonical. If there is no dispute game for
-    /// the canonical block with that number yet, anyone can start one.
+    /// exactly that number, use `slashAncestor`.
     /// @param blockHash The block that the sequencer signed.
     /// @param game A game for the canonical block, with a claim that is valid for withdrawals.
     /// @param header The RLP-encoded header of the canonical block. The signed block number is read from it.
@@ -143,19 +167,76 @@ contract SequencerBond is EIP712 {
         bytes calldata header,
         bytes32 messagePasserRoot
     ) external {
+        _checkGame(game);
+        _checkOutput(game, header, messagePasserRoot);
+        _slashUnlessCanonical(blockHash, signature, header);
+    }
+
+    /// @notice Like `slashOutput`, but with a game for any later block. On a chain with permissioned games, the operator
+    /// decides which blocks get one.
+    /// @param headers RLP-encoded headers, each followed by its parent. The first is the game's block, or one that
+    /// `proveAncestors` has reached. The last is the canonical block with the signed number.
+    /// @param messagePasserRoot Storage root of the message passer after the game's block.
+    function slashAncestor(
+        bytes32 blockHash,
+        bytes calldata signature,
+        IGame game,
+        bytes[] calldata headers,
+        bytes32 messagePasserRoot
+    ) external {
+        _slashUnlessCanonical(blockHash, signature, _oldestOf(game, headers, messagePasserRoot));
+    }
+
+    /// @notice Remembers the last of these headers, so that a chain that is too long for one transaction can be proven
+    /// in several. The arguments are those of `slashAncestor`.
+    function proveAncestors(IGame game, bytes[] calldata headers, bytes32 messagePasserRoot) external {
+        bytes calldata oldest = _oldestOf(game, headers, messagePasserRoot);
+
+        isAncestor[game][keccak256(oldest)] = true;
+        emit AncestorProven(game, uint64(BlockHeader.getNumber(oldest)), keccak256(oldest));
+    }
+
+    /// @dev Checks the game each time, because the guardian may have vetoed it since an earlier call.
+    function _oldestOf(
+        IGame game,
+        bytes[] calldata headers,
+        bytes32 messagePasserRoot
+    ) private view returns (bytes calldata oldest) {
+        _checkGame(game);
+        if (headers.length == 0) revert SequencerBondNotParent(0, 0);
+        oldest = headers[0];
+        if (!isAncestor[game][keccak256(oldest)]) _checkOutput(game, oldest, messagePasserRoot);
+        for (uint256 i = 1; i < headers.length; ++i) {
+            bytes32 parent = BlockHeader.getParentHash(oldest);
+            oldest = headers[i];
+            if (keccak256(oldest) != parent) revert SequencerBondNotParent(keccak256(oldest), parent);
+        }
+    }
+
+    function _checkGame(IGame game) private view {
         if (!PORTAL.anchorStateRegistry().isGameClaimValid(game)) revert SequencerBondGameInvalid(game);
-        Memory.Slice[] memory fields = BlockHeader.parseHeader(header);
-        bytes32 canonical = keccak256(header);
+    }
+
+    function _checkOutput(IGame game, bytes calldata header, bytes32 messagePasserRoot) private view {
         // Version 0 of an output root.
         bytes32 output = keccak256(
-            abi.encode(bytes32(0), BlockHeader.getStateRoot(fields), messagePasserRoot, canonical)
+            abi.encode(bytes32(0), BlockHeader.getStateRoot(header), messagePasserRoot, keccak256(header))
         );
         bytes32 claimed = game.rootClaimByChainId(CHAIN_ID);
         if (output != claimed) revert SequencerBondWrongOutput(output, claimed);
-        uint64 number = uint64(BlockHeader.getNumber(fields));
-        if (blockHash == canonical) revert SequencerBondSameBlock(number, canonical);
+    }
+
+    function _slashUnlessCanonical(bytes32 blockHash, bytes calldata signature, bytes calldata canonical) private {
+        uint64 number = uint64(BlockHeader.getNumber(canonical));
+        if (blockHash == keccak256(canonical)) revert SequencerBondSameBlock(number, blockHash);
         _checkSignature(number, blockHash, signature);
         _break(number);
+    }
+
+    /// @dev A portal that cannot answer must not lock the bond forever.
+    function _isPaused() private view returns (bool) {
+        (bool hasAnswered, bytes memory answer) = address(PORTAL).staticcall(abi.encodeCall(IPausable.paused, ()));
+        return hasAnswered && bytes32(answer) != 0;
     }
 
     function _checkSignature(uint64 number, bytes32 blockHash, bytes calldata signature) private view {

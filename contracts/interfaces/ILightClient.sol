@@ -63,7 +63,7 @@ interface ILightClient {
     event CheckpointAdvanced(uint64 indexed height, bytes32 indexed blockHash);
     /// @notice The latest checkpoint was also written to this position in the ring.
     event CheckpointKept(uint64 indexed height, uint256 position);
-    /// @notice The client was frozen, and all checkpoints were deleted.
+    /// @notice The client was frozen. All checkpoints were deleted, unless it had only stalled.
     event LightClientFroze(uint64 indexed committee);
 
     /* ERRORS */
@@ -145,7 +145,8 @@ interface ILightClient {
     /// the certificate's bitmap or signature is malformed.
     function isFinal(Header calldata header, Certificate calldata certificate) external view returns (bool);
 
-    /// @notice The hash of a checkpoint, or zero if there is none. Nothing can be proven against a frozen client.
+    /// @notice The hash of a checkpoint, or zero if there is none. Nothing can be proven against a frozen client,
+    /// unless it has only stalled or is retired.
     /// @param position 0 to 63 for the ring, 64 for the latest checkpoint.
     function checkpointAt(uint256 position) external view returns (bytes32);
 

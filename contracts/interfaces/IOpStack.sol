@@ -9,6 +9,12 @@ interface IPortal {
     function anchorStateRegistry() external view returns (IGameRegistry);
 }
 
+/// @title IPausable
+/// @notice A portal that its guardian can pause. No game is valid meanwhile.
+interface IPausable {
+    function paused() external view returns (bool);
+}
+
 /// @title IGameRegistry
 /// @notice The chain's `AnchorStateRegistry`.
 interface IGameRegistry {

@@ -14,13 +14,18 @@ interface IOutages {
 
     error OutagesWrongCheckpoint(bytes32 given, bytes32 latest);
     error OutagesWrongHeader(bytes32 given, bytes32 required);
-    /// @notice Both the latest checkpoint and its L1 anchor are less than a day old.
+    /// @notice Neither the latest checkpoint nor its L1 anchor is old enough.
     error OutagesNone(uint256 freshAt, uint64 l1Number);
 
-    /// @notice Records an outage if the latest checkpoint or its L1 anchor is at least a day old. This works even while
-    /// the light client is frozen. Later calls move the recorded L1 block forward.
+    /// @notice Records an outage if the latest checkpoint is a day old, or its L1 anchor is 25 hours and 7,200 blocks old.
+    /// This works even while the light client is frozen. Later calls move the recorded L1 block forward.
     function record(Checkpoint calldata latest, Header calldata header) external;
 
     /// @notice The last L1 block whose entries come directly after this Crema block; zero if there was no outage.
     function l1NumberAfter(bytes32 blockHash) external view returns (uint256);
+
+    /// @notice The number of blocks with an outage.
+    function outageCount() external view returns (uint256);
+    /// @notice One of those blocks, counted from 0 in the order of their first record.
+    function outageAt(uint256 index) external view returns (Checkpoint memory);
 }

@@ -4,6 +4,7 @@ pragma solidity ^0.8.30;
 import {Checkpoint} from "../types/Checkpoint.sol";
 import {IL1Block} from "./IL1Block.sol";
 import {ClientState, ILightClient} from "./ILightClient.sol";
+import {IRetirable} from "./IRetirable.sol";
 
 /// @notice Immutable settings that identify the network's L1 to a light client on another chain.
 /// @param l1Block The contract on this chain that provides L1 block hashes.
@@ -27,7 +28,7 @@ struct RemoteL1 {
 ///
 /// L1 is authoritative. The client starts frozen, until `adopt` gives it the state of the client on L1. It then follows the
 /// network by checking certificates, and can be ahead of L1. After a freeze or a halt, `adopt` applies L1's decision.
-interface IRemoteLightClient is ILightClient {
+interface IRemoteLightClient is ILightClient, IRetirable {
     /// @notice L1 storage can now be proven against this block.
     event L1BlockNoted(bytes32 indexed l1Hash);
     /// @notice This committee was proven to exist in the stake table on L1.
@@ -40,6 +41,8 @@ interface IRemoteLightClient is ILightClient {
     /// @param l1 State of the client on L1, without its timestamps.
     /// @param l1Time Timestamp of the L1 block, in seconds.
     error LightClientNothingToAdopt(ClientState l1, bool isL1Frozen, uint256 l1Time);
+    /// @notice Only an L1 block from `earliest` or later can lift a freeze or bring a resume.
+    error LightClientL1BlockTooOld(uint256 l1Time, uint256 earliest);
 
     /// @notice Remembers the hash of the newest L1 block that this chain knows, for later proofs.
     function note() external returns (bytes32 l1Hash);
@@ -51,12 +54,13 @@ interface IRemoteLightClient is ILightClient {
     function learn(bytes calldata l1Header, bytes[] calldata account, uint64 id, bytes[] calldata slot) external;
 
     /// @notice Copies the state of the client on L1. This is possible after deployment, after a resume, and when the L1
-    /// client is frozen or ahead. If only this client is frozen, the L1 block must be from at least a day after the
-    /// freeze. Unless the L1 client is frozen, its committee must already be installed here.
+    /// client is frozen, retired or ahead. If only this client is frozen, the L1 block must be from at least a day after the
+    /// freeze. A block that lifts a freeze or brings a resume must be at most an hour old. Unless the L1 client is frozen
+    /// or retired, its committee must already be installed here. A retirement is copied for good.
     /// @param l1Header An L1 block that was noted, RLP-encoded.
     /// @param account Proof of the account of L1's client.
     /// @param slots Proofs of its storage slots 0, 1 and 2.
-    /// @param latest Its latest checkpoint. Ignored if L1's client is frozen.
+    /// @param latest Its latest checkpoint. Ignored if L1's client is frozen and not retired.
     function adopt(
         bytes calldata l1Header,
         bytes[] calldata account,

@@ -2,6 +2,8 @@
 pragma solidity ^0.8.30;
 
 import {Statement} from "../types/Statement.sol";
+import {IAttendance} from "./IAttendance.sol";
+import {IL1LightClient} from "./IL1LightClient.sol";
 
 /// @notice Two statements that contradict each other, and the keys that signed them. Each can be a vote by one key or a
 /// certificate by many.
@@ -31,11 +33,15 @@ interface ISlasher {
     error SlasherKeyLengthInvalid(uint256 given);
     error SlasherKeyUnknown(bytes32 keyHash);
     error SlasherSignatureInvalid();
-    /// @notice Every accused validator was already slashed, or its key is no longer liable.
+    /// @notice Every accused validator was already slashed, or its key is not liable.
     error SlasherNobodySlashed();
 
     /// @notice Slashes the validators of all keys in `both` that are still liable. Anyone may call it. The caller
     /// receives a quarter of each bond.
     /// @return slashed The number of validators slashed.
     function slash(Evidence calldata evidence) external returns (uint256 slashed);
+
+    function LIGHT_CLIENT() external view returns (IL1LightClient);
+    /// @notice The contract that may remove dead seats. The slasher creates it, and the stake table finds it here.
+    function ATTENDANCE() external view returns (IAttendance);
 }

@@ -12,7 +12,7 @@ import {IERC20} from "@openzeppelin/contracts/token/ERC20/IERC20.sol";
 /// has, and the rest is burned.
 /// @param minSeatStake Minimum stake of a pool that takes a seat, joins a committee or gets rewards.
 /// @param minFirstStake Minimum stake of the first committee. It is high enough that no outsider can afford to form
-/// that committee alone.
+/// that committee alone. Every later committee needs a quarter of it.
 /// @param launchPenalty The penalty cap at deployment, 1e18 = 100%. It is low in case an early bug gets honest
 /// validators slashed.
 /// @param rampDuration The time over which the cap rises linearly to 100%, in seconds.
@@ -32,7 +32,7 @@ struct StakeTableConfig {
 /// @param operator The account that manages it; zero once the bond was paid back.
 /// @param exitedAt When it exited.
 /// @param slashedAt When it was slashed, which happens at most once.
-/// @param keyHash Its current voting key.
+/// @param keyHash Its newest voting key, which may not be in use yet. See `IStakeTable.keyChange`.
 /// @param assets Tokens in its pool.
 /// @param shares Total shares of its pool.
 /// @param commission Part of each reward that goes to the operator before `nextCommissionAt`, in basis points.
@@ -72,10 +72,18 @@ struct Listing {
 
 /// @notice A voting key.
 /// @param id Its validator; zero if the key was never registered.
-/// @param endedAt When another key replaced it; zero while it is current.
+/// @param endedAt The time from which no new committee has it, which may be in the future; zero until it is replaced.
 struct Key {
     uint32 id;
     uint48 endedAt;
+}
+
+/// @notice A validator's last change of key. All zero if there was none.
+/// @param previous The key that committees get before `effectiveAt`.
+/// @param effectiveAt The time from which they get the newest key, in seconds.
+struct KeyChange {
+    bytes32 previous;
+    uint48 effectiveAt;
 }
 
 /// @notice Undelegated stake that has not been withdrawn yet.
@@ -100,7 +108,8 @@ struct Ticket {
 /// Keys are given as 96 bytes: x and y, 48 bytes big-endian each. A proof of possession is a signature by the key over
 /// the EIP-712 digest of `Register(address operator,bytes32 keyHash)`, as a G2 point in EIP-2537 encoding.
 ///
-/// Events contain everything that an off-chain reader needs.
+/// Events contain everything that an off-chain reader needs. The state also has each key, network field and committee
+/// seed, and commits to the members, for readers whose L1 node has dropped old events.
 ///
 /// Nobody can change a setting or pause anything. Only a slash can delay a withdrawal.
 interface IStakeTable {
@@ -113,9 +122,11 @@ interface IStakeTable {
     event ValidatorExited(uint32 indexed id);
     event BondWithdrawn(uint32 indexed id, address indexed operator, uint256 amount);
 
-    /// @notice The validator has a new voting key. The previous key stays liable for U.
+    /// @notice The validator has a new voting key.
     /// @param key 96 bytes.
     event KeyChanged(uint32 indexed id, bytes32 indexed keyHash, bytes key);
+    /// @notice Committees get the new key from `effectiveAt`. Stake that is undelegated before then is not liable for it.
+    event KeyScheduled(uint32 indexed id, bytes32 indexed keyHash, uint256 effectiveAt);
     /// @notice The new commission takes effect at `effectiveAt`.
     event CommissionChanged(uint32 indexed id, uint16 commission, uint256 effectiveAt);
     /// @notice How to reach a validator. Nodes check `network` (see docs/spec/network.md); the contract does not.
@@ -139,6 +150,9 @@ interface IStakeTable {
 
     /// @param fraction f: the validator's stake as a fraction of the committee's stake, 1e18 = 100%.
     event ValidatorSlashed(uint32 indexed id, bytes32 indexed keyHash, address indexed reporter, uint256 fraction);
+    /// @notice An older key of a slashed validator has offended too, so older tickets share the penalty.
+    /// @param fraction What those tickets add to f.
+    event SlashExtended(uint32 indexed id, bytes32 indexed keyHash, uint256 fraction);
     /// @param penalty p: the fraction of its stake that the validator loses, 1e18 = 100%.
     /// @param burned The amount burned from the pool. Tickets pay their penalty when they are withdrawn.
     event ValidatorSettled(uint32 indexed id, uint256 penalty, uint256 burned);
@@ -149,6 +163,7 @@ interface IStakeTable {
     error StakeTableNotOperator(uint32 id, address caller, address operator);
     error StakeTableNotOffered(uint32 id, address caller, address offered);
     error StakeTableNotSlasher(address caller, address slasher);
+    error StakeTableNotAttendance(address caller);
     error StakeTableNotTicketOwner(uint256 ticket, address caller, address owner);
     error StakeTableValidatorExited(uint32 id, uint256 exitedAt);
     error StakeTableValidatorSlashed(uint32 id, uint256 slashedAt);
@@ -193,7 +208,8 @@ interface IStakeTable {
         bytes calldata network
     ) external returns (uint32 id);
 
-    /// @notice Replaces the voting key. The new one votes from the next committee on. A key can be registered only once, ever.
+    /// @notice Replaces the voting key. Committees keep the old one for `KEY_DELAY`, so that delegators can leave if a
+    /// thief made the call. A key can be registered only once, ever.
     function setKey(uint32 id, bytes calldata key, bytes32[8] calldata possession) external;
 
     /// @notice A decrease applies at once, an increase after U.
@@ -259,15 +275,19 @@ interface IStakeTable {
     /// @notice Gives up a seat. Only the operator may call it.
     function leaveSeat(uint32 id) external;
 
-    /// @notice Creates a committee from the seated validators. Anyone may call it once every `ROTATION_INTERVAL`, and
-    /// immediately after a slash.
+    /// @notice Frees a dead seat, unless the others could not form a committee. Only the slasher's `Attendance` may call it.
+    function removeSeat(uint32 id) external;
+
+    /// @notice Creates a committee from the seated validators, who need `MIN_COMMITTEE_STAKE` together. Anyone may call it
+    /// once every `ROTATION_INTERVAL`, and immediately after a slash or a freeze of the light client.
     function rotate() external returns (uint64 committee);
 
     /* SLASHING */
 
     /// @notice Slashes the validator of a key, and pays the reporter a quarter of the bond. Only the slasher may call
-    /// it.
-    /// @return done False if the key is not currently liable, or if its validator was already slashed.
+    /// it. A key is liable once it has been in a committee, and tickets that were opened before then are spared. If the
+    /// validator is already slashed, an older key extends that slash to older tickets, without a reward.
+    /// @return done False if the key is not currently liable, or if its validator was slashed and there is nothing to add.
     function slash(bytes32 keyHash, address reporter) external returns (bool done);
 
     /// @notice Computes and burns the penalty once U has passed since the slash. Anyone may call it.
@@ -281,11 +301,22 @@ interface IStakeTable {
     function list(uint32[] calldata ids) external view returns (Listing[] memory);
     function slashedAt(uint32 id) external view returns (uint48);
     function keyOf(bytes32 keyHash) external view returns (Key memory);
+    /// @notice The 96 bytes of a registered key; empty if it is unknown.
+    function keyBytes(bytes32 keyHash) external view returns (bytes memory);
+    /// @notice When a key was first in a committee, in seconds; zero if it never was.
+    function keySeatedAt(bytes32 keyHash) external view returns (uint48);
+    function keyChange(uint32 id) external view returns (KeyChange memory);
+    /// @notice The validator's latest announcement.
+    function networkOf(uint32 id) external view returns (bytes memory);
     function sharesOf(address owner, uint32 id) external view returns (uint256);
     /// @notice What these shares are worth now.
     function toAssets(uint32 id, uint256 shares) external view returns (uint256);
     /// @notice Returns a ticket, or all zeros once it has been withdrawn.
     function ticket(uint256 number) external view returns (Ticket memory);
+    /// @notice The number of tickets that were ever opened.
+    function ticketCount() external view returns (uint256);
+    /// @notice Whether a ticket pays its validator's penalty.
+    function isTicketSlashed(uint256 number) external view returns (bool);
     /// @notice The validator in each seat, or zero if the seat is free.
     function seats() external view returns (uint32[100] memory);
     /// @notice Returns the penalty if this validator were slashed now and no further slashes followed, and the current
@@ -297,7 +328,9 @@ interface IStakeTable {
     function committeeCount() external view returns (uint64);
     /// @notice The L1 block of a committee's creation and its commitment (see `CommitteeLib`). Both are zero if there is none.
     function committee(uint64 id) external view returns (uint48 createdBlock, uint208 commitment);
-    /// @notice When `rotate` can next be called, in seconds. A slash allows an earlier call.
+    /// @notice The seed of a committee's leader schedule.
+    function randomnessOf(uint64 id) external view returns (uint256);
+    /// @notice When `rotate` can next be called, in seconds. A slash or a freeze allows an earlier call.
     function nextRotationAt() external view returns (uint256);
 
     function TOKEN() external view returns (IERC20);
@@ -307,4 +340,8 @@ interface IStakeTable {
     function BOND() external view returns (uint128);
     function MIN_SEAT_STAKE() external view returns (uint128);
     function MIN_FIRST_STAKE() external view returns (uint128);
+    /// @notice The least stake of any committee: a quarter of `MIN_FIRST_STAKE`.
+    function MIN_COMMITTEE_STAKE() external view returns (uint256);
+    /// @notice The time until committees get a new key: two rotation intervals.
+    function KEY_DELAY() external view returns (uint256);
 }

@@ -62,7 +62,7 @@ interface ISwaps {
     error SwapsWrongState(bytes32 swap, uint8 leg, State state);
     /// @notice The key is a sentinel of the handover index, not the hash of a secret.
     error SwapsKeyInvalid(bytes32 key);
-    /// @notice `until` must be a block height from 1 to `last`.
+    /// @notice `until` must be a block height above the light client's latest checkpoint, and at most `last`.
     error SwapsEndInvalid(uint64 until, uint64 last);
     /// @notice The light client is frozen, its committee has expired, or its latest checkpoint is too old.
     error SwapsClientStale(uint256 freshAt);
@@ -88,7 +88,8 @@ interface ISwaps {
     function close(Swap calldata swap, uint8 leg, ClosedProof calldata proof) external;
 
     /// @notice Refunds the payer. The payee may call it at any time. The payer may call it only after the light client
-    /// has accepted no block for 60 days, since the tokens would otherwise be locked forever.
+    /// has accepted no block for 60 days, or has retired before the swap's window began, since the tokens would otherwise
+    /// be locked forever.
     function giveBack(Swap calldata swap, uint8 leg) external;
 
     /// @param id keccak256(abi.encode(swap)).

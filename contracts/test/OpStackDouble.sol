@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 pragma solidity ^0.8.30;
 
-import {IGame, IGameRegistry, IPortal} from "../interfaces/IOpStack.sol";
+import {IGame, IGameRegistry, IPausable, IPortal} from "../interfaces/IOpStack.sol";
 
 /// @title OpStackDouble
 /// @notice Portal and registry of an OP Stack chain, with the conditions that the real registry puts on a claim.
-contract OpStackDouble is IPortal, IGameRegistry {
+contract OpStackDouble is IPortal, IPausable, IGameRegistry {
     uint256 public constant VETO_TIME = 3.5 days;
 
     bool public isPaused;
@@ -29,8 +29,12 @@ contract OpStackDouble is IPortal, IGameRegistry {
         retiredAt = block.timestamp;
     }
 
-    function setPaused(bool paused) external {
-        isPaused = paused;
+    function setPaused(bool isOn) external {
+        isPaused = isOn;
+    }
+
+    function paused() external view returns (bool) {
+        return isPaused;
     }
 
     function anchorStateRegistry() external view returns (IGameRegistry) {

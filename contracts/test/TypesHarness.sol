@@ -9,7 +9,9 @@ import {Header} from "../types/Header.sol";
 import {NamespaceEntry} from "../types/NamespaceEntry.sol";
 import {Register} from "../types/Register.sol";
 import {Resume} from "../types/Resume.sol";
+import {Retire} from "../types/Retire.sol";
 import {Statement} from "../types/Statement.sol";
+import {TotalsLib} from "../types/Totals.sol";
 import {Finalize, Notarize, Nullify} from "../types/Vote.sol";
 import {Merkle} from "../libraries/Merkle.sol";
 
@@ -34,6 +36,18 @@ contract TypesHarness {
 
     function hashResume(Resume calldata value) external pure returns (bytes32) {
         return value.hash();
+    }
+
+    function hashRetire(Retire calldata value) external pure returns (bytes32) {
+        return value.hash();
+    }
+
+    function fitsTotals(bytes calldata envelope, uint256 size) external pure returns (bool) {
+        return TotalsLib.fits(envelope, size);
+    }
+
+    function totalsAt(bytes calldata envelope, uint256 index) external pure returns (uint32 led, uint32 produced) {
+        return TotalsLib.totalsAt(envelope, index);
     }
 
     function hashRegister(Register calldata value) external pure returns (bytes32) {

@@ -5,7 +5,7 @@ import {MessageHashUtils} from "@openzeppelin/contracts/utils/cryptography/Messa
 
 /// @title Domain
 /// @notice The two EIP-712 domains of the protocol. Votes and resumes use the salted one, whose salt is the genesis
-/// hash: old votes can never become evidence in a network that is relaunched on the same stake. Registrations use the
+/// hash: votes of one network can never become evidence in another. Registrations use the
 /// one without salt, since a key is registered with the stake table and not with a cluster.
 library Domain {
     bytes32 internal constant SALTED_TYPE_HASH = keccak256(

@@ -18,7 +18,7 @@ struct IndexLeaf {
 }
 
 library HandoverIndexLib {
-    /// @notice The namespace reserved for a handover's index. It is empty in all other blocks.
+    /// @notice The namespace reserved for a handover's index. Under version 1, it is empty in all other blocks.
     uint64 internal constant NAMESPACE = type(uint64).max;
     /// @notice The namespace that is indexed.
     uint64 internal constant LISTED = 0;

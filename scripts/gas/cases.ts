@@ -4,8 +4,16 @@ import type { network } from "hardhat";
 import { keyPair, type KeyPair, sign, signatureWords } from "../../test/contracts/support/bls.ts";
 import { digestOf, word } from "../../test/contracts/support/header.ts";
 import {
+  namespaceProof,
+  namespacesRoot,
+  transactionProof,
+  type TestNamespace,
+} from "../../test/contracts/support/inclusion.ts";
+import { latestProof, recordOf, VERSION_MARK } from "../../test/contracts/support/network.ts";
+import {
   addValidators,
   deployWorld,
+  EPOCH_LENGTH,
   finalize,
   headerNow,
   install,
@@ -75,6 +83,7 @@ export async function measureStaking(connection: Connection): Promise<Measuremen
   const unchanged = lightClient.install(...installation(world, second).args);
   measured[`L1LightClient.install/${shape}/changed=0`] = await gasOf(unchanged);
   for (const { id } of second.members.slice(0, CHANGED)) await changeKey(world, id);
+  await connection.networkHelpers.time.increase(await stakeTable.KEY_DELAY());
   const third = await rotate(world);
   const changed = lightClient.install(...installation(world, third).args);
   measured[`L1LightClient.install/${shape}/changed=${String(CHANGED)}`] = await gasOf(changed);
@@ -159,9 +168,29 @@ export async function measureLeases(connection: Connection): Promise<Measurement
   const today = BigInt(await helpers.time.latest()) / 86_400n;
   const order = [1n, word("submitter"), 10_000n, today + 1n, today + 30n, 2n ** 255n] as const;
   const measured: Measurements = { "Leases.lease/days=30": await gasOf(leases.lease(...order)) };
-  await helpers.time.increaseTo((today + 2n) * 86_400n + 60n);
-  await advanceTo(world, committee, 1n);
+  // The client must stay live, or the day would be refunded instead of paid.
+  for (const half of [1n, 2n, 3n, 4n]) {
+    await helpers.time.increaseTo(today * 86_400n + half * 43_200n + 60n);
+    await advanceTo(world, committee, half);
+  }
   const paid = leases.pay(committee.createdAt, committee.encoded);
   measured[`Leases.pay/validators=${String(SIZE)}`] = await gasOf(paid);
-  return measured;
+  return { ...measured, ...(await measureAttendance(world, committee)) };
+}
+
+/** Every member has produced all its blocks, as on a healthy network. */
+async function measureAttendance(world: World, committee: TestCommittee): Promise<Measurements> {
+  const attendance = await world.ethers.getContractAt("Attendance", await world.slasher.ATTENDANCE());
+  const post = async (height: bigint, entry: TestNamespace, nextCommittee = 0n) => {
+    const header = await headerNow(world, { height, nextCommittee, namespaces: namespacesRoot([entry]) });
+    await world.lightClient.advance(header, finalize(world, committee, header));
+    return [latestProof(header), namespaceProof([entry], 0)] as const;
+  };
+  await attendance.begin(...(await post(5n, VERSION_MARK)));
+  const next = await rotate(world);
+  await install(world, next);
+  const record = recordOf(committee.members.map(() => [2_000, 2_000]));
+  const proofs = await post(EPOCH_LENGTH, record, next.id);
+  const proven = attendance.prove(...proofs, transactionProof(record, 1), committee.createdAt, committee.encoded);
+  return { [`Attendance.prove/validators=${String(SIZE)}`]: await gasOf(proven) };
 }

@@ -3,6 +3,7 @@ import { fileURLToPath } from "node:url";
 
 import { BaseContract, Interface, type ContractRunner, type InterfaceAbi } from "ethers";
 
+import type { Attendance as AttendanceBinding } from "../../types/ethers-contracts/Attendance.ts";
 import type { ConfirmationVerifier as ConfirmationVerifierBinding } from "../../types/ethers-contracts/ConfirmationVerifier.ts";
 import type { DevelopmentToken as DevelopmentTokenBinding } from "../../types/ethers-contracts/examples/DevelopmentToken.ts";
 import type { L1LightClient as L1LightClientBinding } from "../../types/ethers-contracts/L1LightClient.ts";
@@ -15,6 +16,7 @@ import type { Swaps as SwapsBinding } from "../../types/ethers-contracts/Swaps.t
 import { L1ContractError } from "./rpc/l1Errors.ts";
 
 type Bound<T> = BaseContract & Omit<T, keyof BaseContract>;
+export type Attendance = Bound<AttendanceBinding>;
 export type ConfirmationVerifier = Bound<ConfirmationVerifierBinding>;
 export type DevelopmentToken = Bound<DevelopmentTokenBinding>;
 export type L1LightClient = Bound<L1LightClientBinding>;
@@ -36,6 +38,8 @@ export const CONTRACTS = [
   "Leases",
   "Swaps",
   "DevelopmentToken",
+  "Attendance",
+  "FurtherLeases",
 ] as const;
 
 export type ContractName = (typeof CONTRACTS)[number];
@@ -95,6 +99,12 @@ export function outagesAt(address: string, runner: ContractRunner): Outages {
   return BaseContract.from<OutagesBinding>(address, contractInterface("Outages"), runner);
 }
 
+/** Binds the contract that `Slasher.ATTENDANCE` or `Leases.ATTENDANCE` names. Release 0.1.0 has neither getter. */
+export function attendanceAt(address: string, runner: ContractRunner): Attendance {
+  return BaseContract.from<AttendanceBinding>(address, contractInterface("Attendance"), runner);
+}
+
+/** Binds a network's first `Leases` contract, or a further one. */
 export function leasesAt(address: string, runner: ContractRunner): Leases {
   return BaseContract.from<LeasesBinding>(address, contractInterface("Leases"), runner);
 }

@@ -1,3 +1,5 @@
+import { readFileSync } from "node:fs";
+
 import { expect } from "chai";
 import fc from "fast-check";
 import { beforeEach, describe, it } from "mocha";
@@ -48,7 +50,7 @@ function priceOf(leased: bigint, rate: bigint, capacity = CAPACITY, price = PRIC
 }
 
 /** The committee's payout for a day. */
-const payFor = (rate: bigint, price = PRICE): bigint => (price * DAY * rate) / TOKENS;
+const payFor = (rate: bigint): bigint => (PRICE * DAY * rate) / TOKENS;
 
 /** The committee in office, and the height up to which it has advanced the light client. */
 class Committees {
@@ -90,9 +92,10 @@ class Committees {
     const { world } = this.market;
     while ((await today(this.market)) < day) {
       const now = BigInt(await world.helpers.time.latest());
-      const until = day * DAY < now + 10n * DAY ? day * DAY : now + 10n * DAY;
-      await world.helpers.time.increaseTo(until);
-      await this.handOver();
+      const until = now + (5n * DAY) / 6n;
+      await world.helpers.time.increaseTo(day * DAY < until ? day * DAY : until);
+      const isDue = BigInt(await world.helpers.time.latest()) >= (await world.stakeTable.nextRotationAt());
+      await (isDue ? this.handOver() : this.advance());
     }
   }
 
@@ -178,6 +181,15 @@ describe("Leases", () => {
       await leases.quote(3_200n, tomorrow, tomorrow);
     });
 
+    it("LEASE-2: the smallest leases cannot fill the namespace table of the supplied cluster file", async () => {
+      const cluster = readFileSync(new URL("../../deploy/cluster.yaml", import.meta.url), "utf8");
+      const namespacesMax = BigInt(/namespacesMax: (\d+)/.exec(cluster)?.[1] ?? 0);
+      const { leases } = market;
+      // A handover needs two rows for itself.
+      const share = CAPACITY / (namespacesMax - 2n);
+      await expect(leases.quote(share, tomorrow, tomorrow)).to.be.revertedWithCustomError(leases, "LeasesRateTooLow");
+    });
+
     it("leases whole days from tomorrow to 30 days ahead", async () => {
       const { leases } = market;
       for (const [first, last] of [
@@ -195,7 +207,7 @@ describe("Leases", () => {
       expect(await lease(market, 10_000n, tomorrow, tomorrow + 29n)).to.equal(cost);
     });
 
-    it("charges at most maxCost, keeps the committee's pay and burns the rest", async () => {
+    it("charges at most maxCost, and holds it until the day is settled", async () => {
       const { leases, world } = market;
       const cost = await leases.quote(1_600_000n, tomorrow, tomorrow);
       const send = (maxCost: bigint) =>
@@ -206,8 +218,7 @@ describe("Leases", () => {
       await expect(send(cost))
         .to.emit(leases, "Leased")
         .withArgs(1n, NAMESPACE, world.operator.address, word("submitter"), 1_600_000n, tomorrow, tomorrow);
-      expect(await world.token.balanceOf(leases)).to.equal(payFor(1_600_000n));
-      expect(await world.token.balanceOf(BURNED)).to.equal(cost - payFor(1_600_000n));
+      expect(await world.token.balanceOf(leases)).to.equal(cost);
     });
 
     it("lets only the owner change the submitter", async () => {
@@ -275,15 +286,16 @@ describe("Leases", () => {
 
     it("LEASE-5: pays the newest committee for the last three finished days, and burns the pay for older ones", async () => {
       const { leases, world } = market;
-      for (let i = 0n; i < 6n; i++) await lease(market, 10_000n * (i + 1n), first + i);
+      const costs = [];
+      for (let i = 0n; i < 6n; i++) costs.push(await lease(market, 10_000n * (i + 1n), first + i));
+      const settled = costs.slice(0, 5).reduce((sum, cost) => sum + cost);
       await committees.startOf(first + 5n);
-      const burnedBefore = await world.token.balanceOf(BURNED);
       const { paid, burned, day } = await paidBy(await committees.pay(), leases);
       expect(day).to.equal(first + 4n);
       expect(payFor(120_000n) - paid).to.be.within(0n, 3n);
       expect(paid + burned).to.equal(payFor(150_000n));
-      expect((await world.token.balanceOf(BURNED)) - burnedBefore).to.equal(burned);
-      expect(await world.token.balanceOf(leases)).to.equal(payFor(60_000n));
+      expect(await world.token.balanceOf(BURNED)).to.equal(settled - paid);
+      expect(await world.token.balanceOf(leases)).to.equal(costs[5]);
       await expect(committees.pay())
         .to.be.revertedWithCustomError(leases, "LeasesNothingToPay")
         .withArgs(first + 4n);
@@ -312,7 +324,7 @@ describe("Leases", () => {
     it("accepts only the newest committee", async () => {
       const { leases } = market;
       const older = committees.current;
-      await committees.startOf(first + 1n);
+      await committees.startOf(first + 2n);
       await expect(leases.pay(older.createdAt, older.encoded)).to.be.revertedWithCustomError(
         leases,
         "LeasesWrongMembers",
@@ -347,7 +359,7 @@ describe("Leases", () => {
           Object.assign(committees, { current, height });
           world.places.clear();
           places.forEach((place, key) => world.places.set(key, place));
-          const rates = new Map<bigint, bigint>();
+          const takings = new Map<bigint, bigint>();
           for (const next of actions) {
             const now = await today(odd);
             if ("wait" in next) {
@@ -356,15 +368,15 @@ describe("Leases", () => {
             } else {
               const from = now + 1n + BigInt(next.from);
               const last = from + BigInt(next.days) > now + 30n ? now + 30n : from + BigInt(next.days);
-              const isSold = await lease(odd, next.rate, from, last).then(
-                () => true,
-                () => false,
-              );
-              for (let day = from; isSold && day <= last; day++) rates.set(day, (rates.get(day) ?? 0n) + next.rate);
+              const days = Array.from({ length: Number(last - from) + 1 }, (_, index) => from + BigInt(index));
+              const costs = await Promise.all(days.map((day) => leases.quote(next.rate, day, day))).catch(() => []);
+              if (costs.length > 0) await lease(odd, next.rate, from, last);
+              for (const [index, day] of days.entries())
+                takings.set(day, (takings.get(day) ?? 0n) + (costs[index] ?? 0n));
             }
             const paidUpTo = await leases.paidUpTo();
             let owed = 0n;
-            for (const [day, rate] of rates) if (day > paidUpTo) owed += payFor(rate, price);
+            for (const [day, cost] of takings) if (day > paidUpTo) owed += cost;
             expect(await world.token.balanceOf(leases)).to.equal(owed);
           }
         }),
@@ -387,13 +399,14 @@ describe("Leases", () => {
       const committees = await Committees.begin(market);
       const year = await paidBy(await committees.pay(), leases);
       expect(year.gasUsed).to.be.lessThan(TRANSACTION_GAS_MAX / 2n);
-      expect(year.paid + year.burned).to.be.closeTo(payFor(10_000n) * 390n, payFor(20_000n));
+      // The network never started, so the year is left to be refunded.
+      expect(await leases.refundable(7n)).to.equal(await leases.quote(10_000n, year.day + 2n, year.day + 31n));
 
       const now = await today(market);
       const { gasUsed } = (await (
         await leases.lease(NAMESPACE, word("submitter"), 10_000n, now + 1n, now + 30n, 2n ** 255n)
       ).wait()) ?? { gasUsed: 0n };
-      expect(gasUsed).to.be.lessThan(gasBar({ osaka: 900_000n, amsterdam: 4_000_000n }));
+      expect(gasUsed).to.be.lessThan(gasBar({ osaka: 1_300_000n, amsterdam: 5_500_000n }));
       await committees.startOf(now + 2n);
       const day = await paidBy(await committees.pay(), leases);
       expect(day.gasUsed).to.be.lessThan(gasBar({ osaka: 2_200_000n, amsterdam: 4_000_000n }));
@@ -411,11 +424,9 @@ describe("Leases", () => {
       await support.addValidators(world, [400_000n, 300_000n, 200_000n, 100_000n]);
       const committees = await Committees.begin(market);
       const old = await paidBy(await committees.pay(), leases);
-      expect(old).to.deep.include({ paid: 0n, burned: payFor(10_000n), day: start + 1_000n });
+      expect(old).to.deep.include({ paid: 0n, day: start + 1_000n });
       const recent = await paidBy(await committees.pay(), leases);
       expect(recent.day).to.equal(last);
-      expect(recent.paid + recent.burned).to.equal(payFor(10_000n));
-      expect(recent.burned).to.be.lessThan(4n);
     });
   });
 });

@@ -62,13 +62,27 @@ describe("Outages", () => {
 
   it("OUTAGE-1: a third of the weight cannot keep L1 entries out with fresh blocks that name an old L1 block", async () => {
     const { helpers } = world;
-    await helpers.mine(BLOCKS);
-    // The block after the next one is a day of L1 blocks later.
-    const header = await post({ l1Number: (await currentBlock(world)) + 3n - BLOCKS });
-    await refused(record(header), "OutagesNone");
-    await helpers.mine(1);
+    const l1Number = await currentBlock(world);
+    await helpers.mine(7_490, { interval: 12 });
+    await refused(record(await post({ l1Number })), "OutagesNone");
+    await helpers.mine(20, { interval: 12 });
+    const header = await post({ height: 6n, l1Number });
     await record(header);
+    await record(header);
+    expect(await outages.outageCount()).to.equal(1);
+    expect(await outages.outageAt(0)).to.deep.equal(Object.values(checkpointOf(header)));
   });
+
+  for (const interval of [12, 6]) {
+    it(`OUTAGE-1: one advance a day prevents an outage, with an L1 block every ${String(interval)} seconds`, async () => {
+      const { helpers } = world;
+      await helpers.mine(100, { interval });
+      // A block is anchored at L1's finalized block, which is up to 96 blocks old.
+      const header = await post({ l1Number: (await currentBlock(world)) - 96n });
+      await helpers.mine(Number(DAY) / interval - 10, { interval });
+      await refused(record(header), "OutagesNone");
+    });
+  }
 
   it("accepts only the latest checkpoint, with its own header", async () => {
     const header = await post();

@@ -7,6 +7,7 @@ import { beforeEach, describe, it } from "mocha";
 import type { DevelopmentToken, OpStackDouble, SequencerBond } from "../../types/ethers-contracts/index.js";
 import { createChain } from "./support/chain.ts";
 import { word } from "./support/header.ts";
+import { revertsIn } from "./support/world.ts";
 
 const DAY = 86_400n;
 const AMOUNT = 1_000_000n;
@@ -28,11 +29,11 @@ interface L2Block {
 }
 
 /** A block of the L2 chain, with the output root that dispute games are about. */
-function l2Block(number: bigint, text = "canonical"): L2Block {
+function l2Block(number: bigint, text = "canonical", parent = word(`parent ${text}`)): L2Block {
   const stateRoot = word(`state ${text}`);
   const messagePasserRoot = word(`withdrawals ${text}`);
   const address = `0x${"11".repeat(20)}`;
-  const before = [word(`parent ${text}`), word("ommers"), address, stateRoot, word("transactions"), word("receipts")];
+  const before = [parent, word("ommers"), address, stateRoot, word("transactions"), word("receipts")];
   const after = [toBeArray(60_000_000n), "0x", toBeArray(1_700_000_000n), "0x", ZeroHash, "0x0000000000000000"];
   const number_ = number === 0n ? "0x" : toBeArray(number);
   const header = encodeRlp([...before, `0x${"00".repeat(256)}`, "0x", number_, ...after, toBeArray(1_000n)]);
@@ -321,5 +322,57 @@ describe("SequencerBond", () => {
         .to.be.revertedWithCustomError(bond, "SequencerBondConfigInvalid")
         .withArgs(field);
     }
+  });
+
+  describe("with a game for a later block", () => {
+    const five = l2Block(5n);
+    const six = l2Block(6n, "canonical", five.hash);
+    const seven = l2Block(7n, "canonical", six.hash);
+    const lie = word("a block that was dropped");
+    const refused = revertsIn(() => bond);
+    const slash = async (game: string, blocks: readonly L2Block[], hash = lie) =>
+      bond.slashAncestor(
+        hash,
+        await sign(5n, hash),
+        game,
+        blocks.map(({ header }) => header),
+        seven.messagePasserRoot,
+      );
+
+    it("INPUT-4: a chain of parent headers slashes the bond", async () => {
+      await expectBroken(slash(await wonGame(seven), [seven, six, five]), 5n);
+    });
+
+    it("INPUT-4: a long chain can be proven in several calls, while the game stays valid", async () => {
+      const [vetoed, game] = [await wonGame(seven), await wonGame(seven)];
+      await bond.proveAncestors(vetoed, [seven.header, six.header], seven.messagePasserRoot);
+      await chain.blacklist(vetoed);
+      await refused(slash(vetoed, [six, five]), "SequencerBondGameInvalid");
+      await refused(slash(game, [six, five]), "SequencerBondWrongOutput");
+      await bond.proveAncestors(game, [seven.header, six.header], seven.messagePasserRoot);
+      await expectBroken(slash(game, [six, five]), 5n);
+    });
+
+    it("INPUT-4: neither a broken chain nor the canonical block slashes it", async () => {
+      const game = await wonGame(seven);
+      await refused(slash(game, []), "SequencerBondNotParent");
+      await refused(slash(game, [seven, six, l2Block(5n, "forged")], five.hash), "SequencerBondNotParent");
+      await refused(slash(game, [seven, six, five], five.hash), "SequencerBondSameBlock");
+      await refused(slash(game, [seven, six]), "SequencerBondNotSequencer");
+    });
+
+    it("INPUT-4: a paused portal does not let the bond escape", async () => {
+      const game = await wonGame(seven);
+      await bond.connect(owner).requestWithdrawal();
+      await helpers.time.increase(29n * DAY);
+      await refused(bond.postponeWithdrawal(), "SequencerBondNothingToPostpone");
+      await chain.setPaused(true);
+      await helpers.time.increase(DAY);
+      await refused(bond.withdraw(), "SequencerBondPaused");
+      await bond.postponeWithdrawal();
+      await chain.setPaused(false);
+      await refused(bond.withdraw(), "SequencerBondTooEarly");
+      await expectBroken(slash(game, [seven, six, five]), 5n);
+    });
   });
 });

@@ -136,7 +136,7 @@ describe("Slasher", () => {
     const { world, slasher, table } = await helpers.loadFixture(deploy);
     const next = keyPair("next");
     await table.setKey(1, next.packed, possession(world, next, operator.address));
-    await helpers.time.increase(U);
+    await helpers.time.increase(U + (await table.KEY_DELAY()));
     const old = evidence(world, FORK, [first]);
     await expect(slasher.slash(old)).to.be.revertedWithCustomError(slasher, "SlasherNobodySlashed");
     await slasher.slash(evidence(world, FORK, [first, second]));

@@ -5,10 +5,11 @@ import { beforeEach, describe, it } from "mocha";
 
 import type { Swaps } from "../../types/ethers-contracts/index.js";
 import { campaignSize } from "../support/campaignSize.ts";
+import { advance } from "./support/branch.ts";
 import { createChain } from "./support/chain.ts";
-import { word } from "./support/header.ts";
+import { digestOf, word } from "./support/header.ts";
 import { AMOUNT, closedProof, openMarket, presence, SECRET, termsOf, type Terms } from "./support/swaps.ts";
-import { DAY, EPOCH_LENGTH, finalize, headerNow } from "./support/world.ts";
+import { certify, DAY, EPOCH_LENGTH, finalize, headerNow } from "./support/world.ts";
 
 const UNTIL = 150n;
 const HANDOVER = 200n;
@@ -171,6 +172,32 @@ describe("Swaps", () => {
     await world.helpers.time.setNextBlockTimestamp(freshAt + 60n * DAY);
     await escrows[1].connect(maker).giveBack(terms, 1);
     expect(await states(terms)).to.deep.equal([STATES.refunded, STATES.refunded]);
+  });
+
+  it("SWAP-2: cannot be locked once the light client has reached the deadline", async () => {
+    await advance(world, market.committee, { header: await headerNow(world, { height: UNTIL }) });
+    for (const until of [120n, UNTIL]) {
+      await refused(escrow.connect(taker).lock(await termsOf(market, until), 0), "SwapsEndInvalid");
+    }
+    await escrow.connect(taker).lock(await termsOf(market, UNTIL + 1n), 0);
+  });
+
+  it("END-3: after a retirement, earlier windows close as usual, and later ones are refunded at once", async () => {
+    const later = await termsOf(market, HANDOVER + 1n);
+    for (const each of [terms, later]) await lockBoth(each);
+    const { committee } = market;
+    const digest = digestOf(world.domain, "Retire", { height: HANDOVER, committee: committee.id });
+    await world.lightClient.retire(HANDOVER, committee.id, certify(committee, digest, 0n));
+    await refused(escrow.connect(taker).giveBack(later, 0), "SwapsNotReturnable");
+    const proof = await closedProof(market, HANDOVER, UNTIL, { ground: "checkpoint" });
+
+    await refused(escrow.connect(taker).giveBack(terms, 0), "SwapsNotReturnable");
+    await escrow.close(terms, 0, proof);
+    await refused(escrow.release(later, 0, await presence(market, HANDOVER + 1n)), "ConfirmationNotFinal");
+    await refused(escrow.connect(stranger).giveBack(later, 0), "SwapsNotReturnable");
+    await escrow.connect(taker).giveBack(later, 0);
+    expect([(await states(terms))[0], (await states(later))[0]]).to.deep.equal([STATES.released, STATES.refunded]);
+    await refused(escrow.connect(taker).lock(await termsOf(market, 300n), 0), "SwapsClientStale");
   });
 
   it("accepts tokens that return nothing, and refuses those that take a fee", async () => {

@@ -7,7 +7,7 @@ import { createChain } from "./support/chain.ts";
 
 const CONTRACTS = [
   ...["StakeTable", "Slasher", "L1LightClient", "ConfirmationVerifier", "Outages", "Leases"],
-  ...["RemoteLightClient", "Swaps"],
+  ...["RemoteLightClient", "Swaps", "Attendance"],
 ] as const;
 
 describe("governance", () => {

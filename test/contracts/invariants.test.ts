@@ -39,8 +39,8 @@ const now = async (): Promise<bigint> => BigInt(await helpers.time.latest());
 /** Six seated validators. The spare keys have precomputed proofs, which are slow to generate. */
 async function deploy() {
   const world = await deployWorld(connection);
-  const { blockNumber = 0 } = (await world.stakeTable.deploymentTransaction()?.wait()) ?? {};
-  const launchedAt = BigInt((await ethers.provider.getBlock(blockNumber))?.timestamp ?? 0);
+  // The token is created in block 1.
+  const launchedAt = BigInt((await ethers.provider.getBlock(2))?.timestamp ?? 0);
   await addValidators(world, [100_000n, 150_000n, 200_000n, 250_000n, 300_000n, 1_000_000n]);
   for (const account of accounts) {
     await world.token.mint(account.address, 10n ** 9n * TOKENS);
@@ -67,11 +67,13 @@ async function modelOf({ world, launchedAt }: Awaited<ReturnType<typeof deploy>>
   }
   const dailyStake = [...pools.values()].reduce((total, { assets }) => total + assets, 0n);
   const lists = { pools, tickets: new Map(), slashes: [], balances: new Map() };
-  return { ...lists, launchedAt, burned: 0n, donated: 0n, dailyStake, dailyAt: await now() };
+  const dailyAt = await now();
+  const seatedAt = new Map([...pools.values()].map(({ keyHash }) => [keyHash, dailyAt]));
+  return { ...lists, seatedAt, launchedAt, burned: 0n, donated: 0n, dailyStake, dailyAt };
 }
 
 function newPool({ hash }: KeyPair, assets = 0n, shares = 0n): Model.PoolModel {
-  const nothing = { exitedAt: undefined, slashedAt: undefined, penalty: undefined };
+  const nothing = { change: undefined, slashedFrom: 0n, exitedAt: undefined, slashedAt: undefined, penalty: undefined };
   const owned = new Map([[operator.address, shares]]);
   return { operator: operator.address, keyHash: hash, assets, shares: owned, bond: STAKE_SETTINGS.bond, ...nothing };
 }
@@ -159,8 +161,8 @@ async function perform(state: Awaited<ReturnType<typeof deploy>>, model: Model.S
     case "withdraw": {
       if (ticket === undefined) return;
       const time = await attempt(() => table.withdraw(number, GAS));
-      const { slashedAt, penalty } = model.pools.get(ticket.id) ?? pool;
-      const isHit = slashedAt !== undefined && Model.isLiable(ticket, slashedAt);
+      const { slashedAt, slashedFrom, penalty } = model.pools.get(ticket.id) ?? pool;
+      const isHit = slashedAt !== undefined && Model.isLiable(ticket, slashedFrom, slashedAt);
       const isDue = (time ?? (await now())) >= ticket.unlockAt && (!isHit || penalty !== undefined);
       expect(time !== undefined).to.equal(isDue && ticket.amount !== 0n);
       if (time === undefined) return;
@@ -214,10 +216,13 @@ async function perform(state: Awaited<ReturnType<typeof deploy>>, model: Model.S
       const slasher = world.stakeTable.connect(await ethers.getSigner(state.slasher));
       const time = await attempt(() => slasher.slash(pool.keyHash, reporter.address, GAS));
       const { slashedAt } = await table.validator(id);
-      const isLiable = time !== undefined && (pool.exitedAt === undefined || time < pool.exitedAt + U);
+      const from = model.seatedAt.get(pool.keyHash);
+      const isLiable =
+        time !== undefined && from !== undefined && (pool.exitedAt === undefined || time < pool.exitedAt + U);
       expect(slashedAt).to.equal(pool.slashedAt ?? (isLiable ? time : 0n));
       if (!isLiable || pool.slashedAt !== undefined) return;
-      model.slashes.push({ id, time, fraction: Model.fractionOf(model, id, time) });
+      model.slashes.push({ id, time, fraction: Model.fractionOf(model, id, from, time) });
+      pool.slashedFrom = from;
       pool.slashedAt = time;
       pool.bond -= STAKE_SETTINGS.bond / 4n;
       Model.pay(model, reporter.address, -STAKE_SETTINGS.bond / 4n);
@@ -252,7 +257,10 @@ async function perform(state: Awaited<ReturnType<typeof deploy>>, model: Model.S
       const [key, proof] = [spare[index], proofs[index]];
       if (key === undefined || proof === undefined) return;
       if (action === "setKey") {
-        if ((await attempt(() => own.setKey(id, key.packed, proof, GAS))) !== undefined) pool.keyHash = key.hash;
+        const time = await attempt(() => own.setKey(id, key.packed, proof, GAS));
+        if (time === undefined) return;
+        pool.change = { previous: Model.votingKey(pool, time), effectiveAt: time + 2n * DAY };
+        pool.keyHash = key.hash;
       } else if ((await attempt(() => own.register(key.packed, proof, 0, "0x", GAS))) !== undefined) {
         model.pools.set(model.pools.size + 1, newPool(key));
         Model.pay(model, operator.address, STAKE_SETTINGS.bond);
@@ -287,8 +295,13 @@ async function checkCommittee(world: World, model: Model.StakeModel, time: bigin
     return pool !== undefined && pool.assets >= STAKE_SETTINGS.minSeatStake ? [{ id: Number(id), pool }] : [];
   });
   const largest = seated.reduce((most, { pool }) => (pool.assets > most ? pool.assets : most), 0n);
-  const expected = seated.map(({ id, pool }) => [id, Number((pool.assets * 65_535n) / largest), pool.keyHash]);
+  const expected = seated.map(({ id, pool }) => [
+    id,
+    Number((pool.assets * 65_535n) / largest),
+    Model.votingKey(pool, time),
+  ]);
   expect(members.map(({ id, weight, hash }) => [id, weight, hash])).to.deep.equal(expected);
+  for (const { hash } of members) if (!model.seatedAt.has(hash)) model.seatedAt.set(hash, time);
   if (time < model.dailyAt + DAY) return;
   model.dailyAt = time;
   model.dailyStake = seated.reduce((total, { pool }) => total + pool.assets, 0n);

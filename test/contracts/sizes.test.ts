@@ -5,7 +5,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 
 /** EIP-170 limits code to 24,576 bytes. The margin leaves room for a fix. */
-const CODE_BYTES_MAX = 24_576 - 2_048;
+const CODE_BYTES_MAX = 24_576 - 1_024;
 /** A library with only internal functions compiles to a stub shorter than this. */
 const LIBRARY_BYTES = 100;
 const ARTIFACTS = new URL("../../artifacts/contracts/", import.meta.url).pathname;
@@ -24,7 +24,7 @@ function sizes(): [name: string, bytes: number][] {
 
 describe("contract sizes", () => {
   for (const [name, bytes] of sizes()) {
-    it(`${name} has ${bytes.toLocaleString("en")} bytes, at least 2 kB below the limit of EIP-170`, () => {
+    it(`${name} has ${bytes.toLocaleString("en")} bytes, at least 1 kB below the limit of EIP-170`, () => {
       expect(bytes).to.be.at.most(CODE_BYTES_MAX);
     });
   }

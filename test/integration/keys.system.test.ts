@@ -145,7 +145,11 @@ describe("keys of running validators", () => {
       await (await table(transport).announce(3, named.network)).wait();
       const successor = join(directoryOf(layout, transport), "keys", "transport-next.json");
       await until("the transport key is replaced", () => !existsSync(successor));
-      await stakers.rotate();
+      await until("a committee has the new voting key", async () => {
+        await stakers.rotate();
+        const { keyHash } = await table(voting).validator(2);
+        return (await table(voting).keySeatedAt(keyHash)) !== 0n;
+      });
       const committee = await stakers.newestCommittee();
       const reader = await network.client(0);
       await until("the new committee signs", async () => (await reader.status()).committee >= committee);

@@ -17,6 +17,7 @@ import * as NamespaceTable from "../../src/protocol/NamespaceTable.ts";
 import * as Payload from "../../src/protocol/Payload.ts";
 import * as Registration from "../../src/protocol/Registration.ts";
 import * as Resume from "../../src/protocol/Resume.ts";
+import * as Retire from "../../src/protocol/Retire.ts";
 import { CommitteeId, Epoch, Height, NamespaceId, View } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
 import * as Vote from "../../src/protocol/Vote.ts";
@@ -195,6 +196,7 @@ function handoverIndexes(): Vector[] {
 /** Every vector file, by name. Deterministic. */
 export function vectorFiles(): Readonly<Record<string, readonly Vector[]>> {
   const resume = { epoch: Epoch(5n), block: textHash("resumed"), committee: CommitteeId(9n) };
+  const retire = { height: Height(7_000n), committee: CommitteeId(9n) };
   return {
     domain: [
       { value: DOMAIN, separator: Domain.separator(DOMAIN) },
@@ -208,6 +210,7 @@ export function vectorFiles(): Readonly<Record<string, readonly Vector[]>> {
       digest: toHex(Vote.digest(value, DOMAIN)),
     })),
     resume: [{ value: resume, hash: Resume.hash(resume), digest: toHex(Resume.digest(resume, DOMAIN)) }],
+    retire: [{ value: retire, hash: Retire.hash(retire), digest: toHex(Retire.digest(retire, DOMAIN)) }],
     registration: registrations(),
     network: networks(),
     certificate: certificates(),

@@ -95,21 +95,6 @@ describe("StakeTable: validators", () => {
     });
   });
 
-  describe("keys", () => {
-    it("a new key becomes current immediately and is used in the next committee", async () => {
-      const { world, table, id } = await helpers.loadFixture(deploy);
-      await addValidators(world, [100_000n, 100_000n, 100_000n, 100_000n]);
-      const [, second] = (await rotate(world)).members;
-      const next = keyPair("next");
-      world.keys.set(next.hash, next);
-      await table.setKey(3, next.packed, possession(world, next, operator.address));
-      expect((await table.validator(3)).keyHash).to.equal(next.hash);
-      expect((await table.keyOf(second?.hash ?? "")).endedAt).to.equal(await now());
-      expect((await rotate(world)).members[1]?.hash).to.equal(next.hash);
-      expect((await table.validator(id)).keyHash).to.equal(keyPair("first").hash);
-    });
-  });
-
   describe("commission", () => {
     const commissionIn = async (table: Awaited<ReturnType<typeof deploy>>["table"], id: number): Promise<bigint> => {
       const { commission, nextCommission, nextCommissionAt } = await table.validator(id);

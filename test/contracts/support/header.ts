@@ -42,6 +42,7 @@ export const TYPES = {
   Nullify: typesOf(["uint64 epoch", "uint64 viewNumber"]),
   Finalize: typesOf(BLOCK_FIELDS),
   Resume: typesOf(["uint64 epoch", "bytes32 block", "uint64 committee"]),
+  Retire: typesOf(["uint64 height", "uint64 committee"]),
   Register: typesOf(["address operator", "bytes32 keyHash"]),
   Checkpoint: typesOf(["bytes32 block", "bytes32 history", "uint64 height"]),
 };

@@ -81,17 +81,18 @@ export interface L1View {
   answer(method: string, params: readonly unknown[]): unknown;
 }
 
-export function viewOf(storage: L1Storage, number: bigint, timestamp: bigint): L1View {
+/** With `writtenIn`, leaves also name the block of their last write, as EIP-8188 proposes. */
+export function viewOf(storage: L1Storage, number: bigint, timestamp: bigint, writtenIn?: bigint): L1View {
+  const suffix = writtenIn === undefined ? [] : [toBeArray(writtenIn)];
+  const leafOf = (value: bigint): string =>
+    encodeRlp(suffix.length === 0 ? toBeArray(value) : [toBeArray(value), ...suffix]);
   const tries = new Map<string, Trie>();
   const accounts = new Map<string, string>();
   for (const [address, slots] of storage) {
     const values = [...slots].filter(([, value]) => value !== 0n);
-    const trie = trieOf(
-      new Map(values.map(([slot, value]) => [slotKey(slot), encodeRlp(toBeArray(value))])),
-      STORAGE_DEPTH,
-    );
+    const trie = trieOf(new Map(values.map(([slot, value]) => [slotKey(slot), leafOf(value)])), STORAGE_DEPTH);
     tries.set(address.toLowerCase(), trie);
-    accounts.set(keccak256(address), encodeRlp(["0x01", "0x", trie.root, word("code")]));
+    accounts.set(keccak256(address), encodeRlp(["0x01", "0x", trie.root, word("code"), ...suffix]));
   }
   const state = trieOf(accounts, ACCOUNT_DEPTH);
   const fields = headerOf(state.root, number, timestamp);

@@ -2,6 +2,7 @@ import { AbiCoder, keccak256 } from "ethers";
 
 import type { L1BlockDouble, RemoteLightClient } from "../../../types/ethers-contracts/index.js";
 import { viewOf, type L1View } from "./l1View.ts";
+import { create, type Release } from "./released.ts";
 import { checkpointOf, install, STAKE_SETTINGS, type TestCommittee, U, type World } from "./world.ts";
 
 /** A client on another chain. In tests, that chain shares L1's clock. */
@@ -12,7 +13,11 @@ export interface Remote {
   readonly world: World;
 }
 
-export async function deployRemote(world: World, settings: Partial<typeof STAKE_SETTINGS> = {}): Promise<Remote> {
+export async function deployRemote(
+  world: World,
+  settings: Partial<typeof STAKE_SETTINGS> = {},
+  release: Release = "current",
+): Promise<Remote> {
   const { ethers, stakeTable, lightClient, domain } = world;
   const l1Block = await ethers.deployContract("L1BlockDouble");
   const l1 = {
@@ -22,7 +27,8 @@ export async function deployRemote(world: World, settings: Partial<typeof STAKE_
     stakeTable: stakeTable.target,
     lightClient: lightClient.target,
   };
-  const client = await ethers.deployContract("RemoteLightClient", [l1, { ...STAKE_SETTINGS, ...settings }]);
+  const address = await create(ethers, release, "RemoteLightClient", [l1, { ...STAKE_SETTINGS, ...settings }]);
+  const client = await ethers.getContractAt("RemoteLightClient", address);
   const alike = await ethers.getContractAt("L1LightClient", client.target);
   return { client, l1Block, world: { ...world, lightClient: alike, places: new Map() } };
 }
@@ -35,7 +41,11 @@ export function committeeSlot(id: bigint): bigint {
 }
 
 /** Returns a view of the newest L1 block. `changes` override storage slots of the L1 client. */
-export async function viewL1(world: World, changes: ReadonlyMap<bigint, bigint> = new Map()): Promise<L1View> {
+export async function viewL1(
+  world: World,
+  changes: ReadonlyMap<bigint, bigint> = new Map(),
+  writtenIn?: bigint,
+): Promise<L1View> {
   const { ethers, stakeTable, lightClient } = world;
   const count = await stakeTable.committeeCount();
   const committees = Array.from({ length: Number(count) }, (_, index) => committeeSlot(BigInt(index) + 1n));
@@ -49,7 +59,7 @@ export async function viewL1(world: World, changes: ReadonlyMap<bigint, bigint> 
     [client, new Map([...(await read(client, [0n, 1n, 2n])), ...changes])],
   ]);
   const block = await ethers.provider.getBlock("latest");
-  return viewOf(storage, BigInt(block?.number ?? 0), BigInt(block?.timestamp ?? 0));
+  return viewOf(storage, BigInt(block?.number ?? 0), BigInt(block?.timestamp ?? 0), writtenIn);
 }
 
 /** Lets the other chain see an L1 block, and notes it. */

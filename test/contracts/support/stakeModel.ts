@@ -5,12 +5,15 @@ import { DAY, STAKE_SETTINGS, TOKENS, U } from "./world.ts";
 export interface PoolModel {
   readonly operator: string;
   keyHash: string;
+  change: { readonly previous: string; readonly effectiveAt: bigint } | undefined;
   assets: bigint;
   readonly shares: Map<string, bigint>;
   /** The part of the bond that the stake table still holds. */
   bond: bigint;
   exitedAt: bigint | undefined;
   slashedAt: bigint | undefined;
+  /** When the slashed key was first in a committee. */
+  slashedFrom: bigint;
   penalty: bigint | undefined;
 }
 
@@ -26,6 +29,8 @@ export interface StakeModel {
   readonly launchedAt: bigint;
   /** By id. */
   readonly pools: Map<number, PoolModel>;
+  /** When each key was first in a committee. */
+  readonly seatedAt: Map<string, bigint>;
   readonly tickets: Map<bigint, TicketModel>;
   readonly slashes: { readonly id: number; readonly time: bigint; readonly fraction: bigint }[];
   /** Each account's net payments to the stake table. */
@@ -43,9 +48,14 @@ export function pay(model: StakeModel, account: string, amount: bigint): void {
   model.balances.set(account, (model.balances.get(account) ?? 0n) + amount);
 }
 
-/** Whether a ticket was or is liable for a slash of its validator at that time. */
-export function isLiable(ticket: TicketModel, time: bigint): boolean {
-  return ticket.openedAt <= time && time < ticket.unlockAt;
+/** The key that a committee of that time gets. */
+export function votingKey({ keyHash, change }: PoolModel, time: bigint): string {
+  return change !== undefined && time < change.effectiveAt ? change.previous : keyHash;
+}
+
+/** Whether a ticket was or is liable for a slash at that time, of a key that was first seated at `from`. */
+export function isLiable(ticket: TicketModel, from: bigint, time: bigint): boolean {
+  return from <= ticket.openedAt && ticket.openedAt <= time && time < ticket.unlockAt;
 }
 
 export function unlockTime({ exitedAt, slashedAt }: PoolModel, time: bigint): bigint {
@@ -53,8 +63,8 @@ export function unlockTime({ exitedAt, slashedAt }: PoolModel, time: bigint): bi
 }
 
 /** f: the liable stake of a validator as part of the last daily committee's. */
-export function fractionOf(model: StakeModel, id: number, time: bigint): bigint {
-  const open = [...model.tickets.values()].filter((ticket) => ticket.id === id && isLiable(ticket, time));
+export function fractionOf(model: StakeModel, id: number, from: bigint, time: bigint): bigint {
+  const open = [...model.tickets.values()].filter((ticket) => ticket.id === id && isLiable(ticket, from, time));
   const liable = (model.pools.get(id)?.assets ?? 0n) + sum(open.map(({ amount }) => amount));
   return least(TOKENS, (liable * TOKENS) / model.dailyStake);
 }

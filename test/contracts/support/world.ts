@@ -15,6 +15,7 @@ import {
 import type { DevelopmentToken, L1LightClient, Slasher, StakeTable } from "../../../types/ethers-contracts/index.js";
 import { keyPair, sign, type KeyPair, type SignatureWords, signatureWords } from "./bls.ts";
 import { digestOf, hashHeader, makeHeader, type TestDomain, type TestHeader, word } from "./header.ts";
+import { create, type Release } from "./released.ts";
 
 export const DAY = 86_400n;
 export const U = 21n * DAY;
@@ -83,6 +84,7 @@ export async function deployWorld(
   connection: { ethers: HardhatEthers; networkHelpers: NetworkHelpers<string> },
   settings: Partial<typeof STAKE_SETTINGS> = {},
   tokenContract: "DevelopmentToken" | "ReentrantToken" = "DevelopmentToken",
+  release: Release = "current",
 ): Promise<World> {
   const { ethers, networkHelpers: helpers } = connection;
   const [operator] = await ethers.getSigners();
@@ -92,9 +94,11 @@ export async function deployWorld(
   const nonce = await operator.getNonce();
   const slasherAddress = getCreateAddress({ from: operator.address, nonce: nonce + 2 });
   const config = { token: token.target, slasher: slasherAddress, ...STAKE_SETTINGS, ...settings };
-  const stakeTable = await ethers.deployContract("StakeTable", [config]);
-  const lightClient = await ethers.deployContract("L1LightClient", [stakeTable.target, config]);
-  const slasher = await ethers.deployContract("Slasher", [stakeTable.target, lightClient.target]);
+  const table = await create(ethers, release, "StakeTable", [config]);
+  const client = await create(ethers, release, "L1LightClient", [table, config]);
+  const stakeTable = await ethers.getContractAt("StakeTable", table);
+  const lightClient = await ethers.getContractAt("L1LightClient", client);
+  const slasher = await ethers.getContractAt("Slasher", await create(ethers, release, "Slasher", [table, client]));
   await token.mint(operator.address, 10n ** 12n * TOKENS);
   await token.approve(stakeTable.target, 2n ** 256n - 1n);
   const { chainId } = await ethers.provider.getNetwork();

@@ -14,6 +14,8 @@ import { CommitteeId, Epoch, View } from "../../../src/protocol/scalars.ts";
 import type { TypesHarness } from "../../../types/ethers-contracts/index.js";
 import { header as anyHeader } from "../../support/arbitraries.ts";
 import { campaignSize } from "../../support/campaignSize.ts";
+import attendances from "../../vectors/attendance.json" with { type: "json" };
+import retirements from "../../vectors/retire.json" with { type: "json" };
 import { createChain } from "../support/chain.ts";
 import { structHash, type TestHeader, word } from "../support/header.ts";
 
@@ -137,6 +139,20 @@ describe("types", () => {
     }
     for (const { value, hash } of readVectors("registration") as Row<{ operator: string; keyHash: string }>[]) {
       expect(await harness.hashRegister(value)).to.equal(hash);
+    }
+  });
+
+  it("retirement hashes match the vectors", async () => {
+    for (const { value, hash } of retirements) expect(await harness.hashRetire(value)).to.equal(hash);
+  });
+
+  it("attendance totals match the vectors", async () => {
+    for (const { value, envelope } of attendances) {
+      expect(await harness.fitsTotals(envelope, value.length)).to.equal(true);
+      expect(await harness.fitsTotals(envelope, value.length + 1)).to.equal(false);
+      for (const [index, { led, produced }] of value.entries()) {
+        expect(await harness.totalsAt(envelope, index)).to.deep.equal([BigInt(led), BigInt(produced)]);
+      }
     }
   });
 
