@@ -14,10 +14,11 @@ import { developmentTokenAt } from "../src/l1/contracts.ts";
 import { readAddressBook, readRemoteBook } from "../src/l1/deployment/addressBook.ts";
 import { inspectClusterFile } from "../src/l1/deployment/clusterFile.ts";
 import type { L1Client } from "../src/l1/rpc/l1Client.ts";
-import { checkNetwork, checkRemote, type Finding } from "./check.ts";
-import { constructions, remoteConstructions, type Settings } from "./constructions.ts";
-import { deployNetwork, deployRemote, DeploymentError } from "./deployment.ts";
-import { inspectParameters } from "./parameters.ts";
+import { checkLeases, checkNetwork, checkRemote, type Finding } from "./check.ts";
+import { attendanceOf, constructions, remoteConstructions, type Settings } from "./constructions.ts";
+import { deployLeases, deployNetwork, deployRemote, DeploymentError } from "./deployment.ts";
+import { LEASES_NUMBER_MAX, leasesConstruction, readLeasesBook } from "./furtherLeases.ts";
+import { inspectParameters, readParameters } from "./parameters.ts";
 import { writeSources } from "./sources.ts";
 
 interface Options {
@@ -38,6 +39,10 @@ interface RemoteOptions extends Options {
   readonly remoteBook: string;
   readonly accountKeyFile?: string;
   readonly accountPasswordFile?: string;
+}
+
+interface LeasesOptions extends DeployOptions {
+  readonly leasesBook: string;
 }
 
 interface MintOptions extends DeployOptions {
@@ -75,6 +80,30 @@ export async function checkOnRemoteChain(options: RemoteOptions): Promise<void> 
   const book = readAddressBook(options.addressBook);
   await withChain(options.remoteUrl, BigInt(remoteBook.chainId), async ({ provider }) => {
     reportAll(await checkRemote(provider, remoteBook, book, settings));
+  });
+}
+
+/** Deploys a further `Leases` contract. Nodes honour it once their rules name it. */
+export async function deployFurtherLeases(options: LeasesOptions & { readonly number: bigint }): Promise<void> {
+  if (options.number < 1n || options.number > LEASES_NUMBER_MAX) {
+    throw new DeploymentError(
+      `--number must be from 1 to ${String(LEASES_NUMBER_MAX)}: the first contract is number 0`,
+    );
+  }
+  const settings = { ...readSettings(options), parameters: readParameters(options.parameters) };
+  const plan = { book: readAddressBook(options.addressBook), settings, number: Number(options.number) };
+  const planFile = planOf(options.leasesBook, "--leases-book");
+  await withL1(options, settings, async (client) => {
+    const added = await deployLeases(client, await openSigner(client, options), plan, planFile, print);
+    finish(options.leasesBook, added, await checkLeases(client.provider, added, plan.book, settings));
+  });
+}
+
+export async function checkFurtherLeases(options: LeasesOptions): Promise<void> {
+  const settings = readSettings(options);
+  const [book, added] = [readAddressBook(options.addressBook), readLeasesBook(options.leasesBook)];
+  await withL1(options, settings, async ({ provider }) => {
+    reportAll(await checkLeases(provider, added, book, settings));
   });
 }
 
@@ -129,14 +158,20 @@ export async function mint({ recipient, amount, ...options }: MintOptions): Prom
 
 /** Writes the files that block explorers need. */
 export function writeVerificationFiles(
-  options: Options & { readonly out: string; readonly remoteBook?: string },
+  options: Options & { readonly out: string; readonly remoteBook?: string; readonly leasesBook?: string },
 ): void {
   const [book, settings] = [readAddressBook(options.addressBook), readSettings(options)];
-  const contracts =
-    options.remoteBook === undefined
-      ? constructions(book, settings)
-      : remoteConstructions(readRemoteBook(options.remoteBook), book, settings);
-  writeSources(options.out, contracts);
+  const { remoteBook, leasesBook } = options;
+  if (remoteBook !== undefined) {
+    writeSources(options.out, remoteConstructions(readRemoteBook(remoteBook), book, settings));
+  } else {
+    const added = leasesBook === undefined ? undefined : readLeasesBook(leasesBook);
+    const contracts = added ? [leasesConstruction(added, book, settings)] : constructions(book, settings);
+    const args = [book.stakeTable, book.lightClient];
+    // Which `Attendance` a further contract uses is only known on L1.
+    const attendance = { name: "Attendance", ...(added ? {} : { address: attendanceOf(book.slasher), args }) } as const;
+    writeSources(options.out, [...contracts, attendance]);
+  }
   print(`wrote the verification files to ${options.out}`);
 }
 

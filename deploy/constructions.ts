@@ -31,11 +31,21 @@ export interface Construction {
 /** How far a header may be ahead of L1's clock, in addition to the drift that validators tolerate among themselves. */
 const L1_DRIFT_SECONDS = 120;
 
+/** The address of the contract that an account creates with this nonce. */
+export function createdBy(from: string, nonce: number): Hex {
+  return toHex(fromHex(getCreateAddress({ from, nonce })));
+}
+
+/** The address of the `Attendance` that a contract's constructor creates. A contract's nonces start at 1. */
+export function attendanceOf(creator: Hex): Hex {
+  return createdBy(creator, 1);
+}
+
 /** Computes all addresses in advance, because `StakeTable` and `Slasher` each need the other's address. */
 export function plannedBook({ deployer, firstNonce, deployedAtBlock }: Origin, settings: Settings): AddressBook {
   const { parameters, cluster } = settings;
   let nonce = firstNonce;
-  const next = (): Hex => toHex(fromHex(getCreateAddress({ from: deployer, nonce: nonce++ })));
+  const next = (): Hex => createdBy(deployer, nonce++);
   return {
     chainId: cluster.l1ChainId,
     genesisHash: Genesis.hash(cluster),
@@ -83,7 +93,7 @@ function lightClientConfig({ parameters, cluster }: Settings): object {
 export type OtherChain = Pick<RemoteBook, "chainId" | "l1Block">;
 
 export function plannedRemoteBook({ deployer, firstNonce, deployedAtBlock }: Origin, chain: OtherChain): RemoteBook {
-  const at = (index: number): Hex => toHex(fromHex(getCreateAddress({ from: deployer, nonce: firstNonce + index })));
+  const at = (index: number): Hex => createdBy(deployer, firstNonce + index);
   return { ...chain, deployedAtBlock, lightClient: at(0), confirmationVerifier: at(1), swaps: at(2) };
 }
 

@@ -24,6 +24,7 @@ import {
   type Settings,
 } from "./constructions.ts";
 import { estimateCreation } from "./cost.ts";
+import { leasesConstruction, plannedLeasesBook, type LeasesBook } from "./furtherLeases.ts";
 
 /** The contracts cannot be deployed at their planned addresses. */
 export class DeploymentError extends Error {
@@ -79,6 +80,25 @@ export async function deployRemote(
   const origin = await readOrigin(client, signer, { settings: { book, settings, chain }, planFile, contractsAt });
   await createAll(client, signer, contractsAt(origin), origin, say);
   return plannedRemoteBook(origin, chain);
+}
+
+/** Like `deployNetwork`, for a further `Leases` contract of the network in `book`. */
+export async function deployLeases(
+  client: L1Client,
+  signer: Signer,
+  { book, settings, number }: { readonly book: AddressBook; readonly settings: Settings; readonly number: number },
+  planFile: string,
+  say: (line: string) => void = () => undefined,
+): Promise<LeasesBook> {
+  if ((await client.provider.getCode(book.stakeTable)) === "0x") {
+    throw new DeploymentError(`there is no stake table at ${book.stakeTable}: check --address-book and --l1-url`);
+  }
+  const contractsAt = (origin: Origin): readonly Construction[] => [
+    leasesConstruction(plannedLeasesBook(origin, number), book, settings),
+  ];
+  const origin = await readOrigin(client, signer, { settings: { book, settings, number }, planFile, contractsAt });
+  await createAll(client, signer, contractsAt(origin), origin, say);
+  return plannedLeasesBook(origin, number);
 }
 
 async function checkChain({ provider }: L1Client, { l1Block }: OtherChain): Promise<void> {

@@ -53,10 +53,20 @@ export function createDeployCommand(name = "deploy"): Command {
       "compares the contracts on another chain with this build and the parameters; exit code 1 if anything differs",
     )
     .action(lazy(async () => (await import("./actions.ts")).checkOnRemoteChain));
+  addAccountOptions(addLeasesOptions(program.command("leases")))
+    .description("adds a Leases contract with the capacity and price in the parameters, and writes its address book")
+    .requiredOption("--number <n>", "number of the contract, from 1; its ids start at n * 2^32 + 1", wholeNumber)
+    .action(lazy(async () => (await import("./actions.ts")).deployFurtherLeases));
+  addLeasesOptions(program.command("check-leases"))
+    .description(
+      "compares an added Leases contract with this build and the parameters; exit code 1 if anything differs",
+    )
+    .action(lazy(async () => (await import("./actions.ts")).checkFurtherLeases));
   addOptions(program.command("sources"))
     .description("writes the files that block explorers need to verify the contracts; works offline")
     .requiredOption("--out <directory>", "output directory")
     .option("--remote-book <file>", "use the contracts in this remote address book instead of those on L1")
+    .addOption(new Option("--leases-book <file>", "use this added Leases contract instead").conflicts("remoteBook"))
     .action(lazy(async () => (await import("./actions.ts")).writeVerificationFiles));
   return program;
 }
@@ -71,6 +81,10 @@ function addOptions(command: Command): Command {
 function addL1Options(command: Command): Command {
   const url = new Option("--l1-url <url>", "L1 endpoint").env("L1_URL").argParser(httpUrl).makeOptionMandatory();
   return addOptions(command).addOption(url);
+}
+
+function addLeasesOptions(command: Command): Command {
+  return addL1Options(command).requiredOption("--leases-book <file>", "number and address of the added contract");
 }
 
 function addRemoteOptions(command: Command): Command {

@@ -19,6 +19,8 @@ export const EXAMPLES: Readonly<Record<string, string>> = {
   "deploy run": `${NETWORK} --l1-url http://127.0.0.1:8545 --account-key-file account.key`,
   "deploy mint": `${NETWORK} --l1-url http://127.0.0.1:8545 --recipient ${ACCOUNT} --amount 1000`,
   "deploy check": `${NETWORK} --l1-url http://127.0.0.1:8545`,
+  "deploy leases": `${NETWORK} --l1-url http://127.0.0.1:8545 --number 1 --leases-book leases-1.json --account-key-file account.key`,
+  "deploy check-leases": `${NETWORK} --l1-url http://127.0.0.1:8545 --leases-book leases-1.json`,
   "deploy remote": `${REMOTE} --chain-id 8453 --account-key-file account.key`,
   "deploy check-remote": REMOTE,
   "deploy sources": `${NETWORK} --out sources`,

@@ -5,12 +5,14 @@ import { join } from "node:path";
 import JSON5 from "json5";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
+import { readLeasesBook } from "../../deploy/furtherLeases.ts";
 import { startAnvil } from "../../localnet/anvil.ts";
 import { localClusterConfig } from "../../localnet/localCluster.ts";
 import { createProcesses } from "../../localnet/processes.ts";
 import { buildContracts, ROOT, runTool } from "../../localnet/tools.ts";
 import { systemClock } from "../../src/base/runtime/clock.ts";
 import { silentLogger } from "../../src/base/runtime/logger.ts";
+import { leasesAt } from "../../src/l1/contracts.ts";
 import { readAddressBook, type AddressBook } from "../../src/l1/deployment/addressBook.ts";
 import { createL1Client, type L1Client } from "../../src/l1/rpc/l1Client.ts";
 import * as Genesis from "../../src/protocol/Genesis.ts";
@@ -46,7 +48,7 @@ class Target {
 
   /** Returns the command's output. Rejects if it exits with a non-zero code or is interrupted. */
   run(
-    command: "run" | "check" | "sources",
+    command: "run" | "check" | "sources" | "leases" | "check-leases",
     parameters: string,
     args: readonly string[] = [],
     interrupted = new AbortController().signal,
@@ -121,6 +123,20 @@ describe("deployment", () => {
       genesisHash: book.genesisHash.replace(/.$/, (digit) => (digit === "0" ? "1" : "0")) as typeof book.genesisHash,
     });
     await expect(local.run("check", parametersOf("local"))).rejects.toThrow(/DIFFERS genesis hash /);
+  });
+
+  it("LEASE-13: a further Leases contract is deployed and checked", async () => {
+    const local = await target("leases", 31_337);
+    await local.run("run", parametersOf("local"));
+    const cheaper = local.parameters("local", { leases: { capacity: 1_000_000, pricePerGigabyte: 5 } });
+    const file = ["--leases-book", local.file("leases.json")];
+    await expect(local.run("leases", cheaper, [...file, "--number", "0"])).rejects.toThrow("--number");
+    await local.run("leases", cheaper, [...file, "--number", "2"]);
+    const added = readLeasesBook(local.file("leases.json"));
+    expect(await leasesAt(added.address, local.client.provider).newest()).toBe(2n * 2n ** 32n);
+    expect(await local.run("check-leases", cheaper, file)).toMatch(/ 0 differ$/m);
+    writeFileSync(local.file("leases.json"), JSON.stringify({ ...added, number: 3 }));
+    await expect(local.run("check-leases", cheaper, file)).rejects.toThrow(/DIFFERS FurtherLeases creation /);
   });
 
   it("DEPLOY-2: nothing is spent on a public network without an 18-decimal token", async () => {
