@@ -21,6 +21,7 @@ import { pinnedCommittees } from "../../src/sdk/trust/committees.ts";
 import { memoryNode } from "../node/gateway/http/memoryNode.ts";
 import { Chain, config, domain, EPOCH_LENGTH, genesis, makeCommittee } from "../support/chain.ts";
 import { commandLine, positive } from "../support/commandLine.ts";
+import { upgradeStatus, VERSIONS } from "../support/upgradeStatus.ts";
 
 const NAMESPACE = NamespaceId(901_001n);
 /** Only every nth block contains transactions of the namespace. */
@@ -73,11 +74,21 @@ const node: NodeLink = {
       .filter(({ header }) => header.height >= from && header.height < from + BigInt(NEWS_BLOCKS))
       .map(({ certificate }) => certificate);
     const [status, health] = [await memory.status(), await memory.health()];
-    return { blocks, certificates, evidence: [], status, health, resume: undefined };
+    return {
+      blocks,
+      certificates,
+      evidence: [],
+      status,
+      health,
+      resume: undefined,
+      upgrades: upgradeStatus(),
+      versions: VERSIONS,
+    };
   },
   submit: (transaction) => memory.submit(transaction),
   committee: (id) => memory.committee(id),
   restorePayload: () => Promise.resolve(undefined),
+  recordProof: () => Promise.resolve(undefined),
   metrics: () => Promise.resolve(""),
 };
 const limits = { ...config.limits, payloadBytesMax: 8_000_000 };

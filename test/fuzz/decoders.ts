@@ -58,6 +58,7 @@ const GATEWAY_REQUESTS: readonly GatewayRequest.ChannelRequest[] = [
   { type: "submit", transaction, sender: "192.0.2.1" },
   { type: "committee", id: CommitteeId(2n) },
   { type: "restore-payload", height: Height(7n) },
+  { type: "record-proof", height: Height(10n) },
   { type: "metrics" },
   { type: "listening", url: "http://127.0.0.1:8080" },
   { type: "not-listening", reason: "EADDRINUSE" },

@@ -3,9 +3,11 @@ import type { Duplex } from "node:stream";
 import { structured } from "../../base/codec/structured.ts";
 import { FrameError, readFrames, writeFrame } from "../../base/runtime/frames.ts";
 import type { SubmitOutcome } from "../../protocol/api/submission.ts";
+import { LIMITS_MAX } from "../../protocol/ClusterConfig.ts";
 import type { Committee } from "../../protocol/Committee.ts";
 import type { CommitteeId, Height } from "../../protocol/scalars.ts";
 import type { Transaction } from "../../protocol/Transaction.ts";
+import type { RecordProof } from "../../protocol/upgrades/recordProof.ts";
 import type { FinalBlock } from "../chain/records.ts";
 import { decodeRequest, encodeRequest, REQUEST_OVERHEAD_BYTES, type ChannelRequest } from "./channelRequest.ts";
 import type { GatewayHost, GatewaySettings, NodeUpdate } from "./link.ts";
@@ -16,11 +18,11 @@ import type { GatewayHost, GatewaySettings, NodeUpdate } from "./link.ts";
  * they are exceeded.
  */
 
-/** The maximum total size of submissions in flight. Further submissions are rejected. */
-export const CREDIT_BYTES = 8 * 1024 * 1024;
 /** The fixed overhead charged for each submission, on top of its size. */
 const SUBMISSION_BYTES = 1_024;
-/** The maximum number of payloads that the node restores concurrently. */
+/** The maximum total size of submissions in flight, which has room for the largest one. Further submissions are rejected. */
+export const CREDIT_BYTES = LIMITS_MAX.transactionBytesMax + SUBMISSION_BYTES;
+/** The maximum number of payloads and records that the node fetches concurrently. */
 export const RESTORED_MAX = 16;
 /** The maximum number of requests in flight, excluding submissions. */
 export const REQUESTS_MAX = 2 * RESTORED_MAX;
@@ -112,11 +114,20 @@ export class NodeChannel implements GatewayHost {
     }
   }
 
-  async restorePayload(height: Height): Promise<FinalBlock | undefined> {
+  restorePayload(height: Height): Promise<FinalBlock | undefined> {
+    return this.#askIfRoom({ type: "restore-payload", height });
+  }
+
+  recordProof(height: Height): Promise<RecordProof | undefined> {
+    return this.#askIfRoom({ type: "record-proof", height });
+  }
+
+  /** Users cause these requests, so they must not use up the room for the others. */
+  async #askIfRoom<T>(request: ChannelRequest): Promise<T | undefined> {
     if (this.#restoring >= RESTORED_MAX) return undefined;
     this.#restoring += 1;
     try {
-      return await this.#ask({ type: "restore-payload", height });
+      return await this.#ask(request);
     } finally {
       this.#restoring -= 1;
     }
@@ -174,6 +185,8 @@ function answer(host: GatewayHost, request: ChannelRequest): Promise<unknown> {
       return host.committee(request.id);
     case "restore-payload":
       return host.restorePayload(request.height);
+    case "record-proof":
+      return host.recordProof(request.height);
     case "metrics":
       return host.metrics();
   }

@@ -10,7 +10,7 @@ export type ChannelRequest =
   | { readonly type: "poll"; readonly from: Height; readonly evidence: number }
   | { readonly type: "submit"; readonly transaction: Transaction; readonly sender: string }
   | { readonly type: "committee"; readonly id: CommitteeId }
-  | { readonly type: "restore-payload"; readonly height: Height }
+  | { readonly type: "restore-payload" | "record-proof"; readonly height: Height }
   | { readonly type: "metrics" }
   | { readonly type: "listening"; readonly url: string }
   | { readonly type: "not-listening"; readonly reason: string }
@@ -26,6 +26,7 @@ const TYPES = [
   "listening",
   "not-listening",
   "failed",
+  "record-proof",
 ] as const satisfies readonly ChannelRequest["type"][];
 
 const TEXT_BYTES_MAX = 512;
@@ -52,6 +53,7 @@ export function encodeRequest({ number, request }: NumberedRequest): Uint8Array 
       writer.u64(request.id);
       break;
     case "restore-payload":
+    case "record-proof":
       writer.u64(request.height);
       break;
     case "settings":
@@ -94,6 +96,7 @@ function read(reader: Reader, type: ChannelRequest["type"], transactionBytesMax:
     case "committee":
       return { type, id: CommitteeId(reader.u64()) };
     case "restore-payload":
+    case "record-proof":
       return { type, height: Height(reader.u64()) };
     case "settings":
     case "metrics":

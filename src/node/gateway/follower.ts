@@ -102,6 +102,14 @@ export class Follower {
     return this.#latest.resume;
   }
 
+  upgrades(): NodeUpdate["upgrades"] {
+    return this.#latest.upgrades;
+  }
+
+  versions(): NodeUpdate["versions"] {
+    return this.#latest.versions;
+  }
+
   /** Calls `listener` with the latest height after each change. Returns an unsubscribe function. */
   subscribe(listener: (height: Height) => void): () => void {
     this.#listeners.add(listener);

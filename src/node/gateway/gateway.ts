@@ -7,6 +7,7 @@ import type { Logger } from "../../base/runtime/logger.ts";
 import { measureProcess } from "../../base/runtime/processMetrics.ts";
 import { nodeFileSystem } from "../../base/storage/nodeFileSystem.ts";
 import { readPage } from "../../protocol/api/pageFile.ts";
+import { LIMITS_MAX } from "../../protocol/ClusterConfig.ts";
 import { payloadReader } from "../chain/payloadFiles.ts";
 import { Archive } from "./archive.ts";
 import { Follower } from "./follower.ts";
@@ -42,7 +43,7 @@ export async function startGateway(settings: GatewaySettings, ports: GatewayPort
     onFailure: onFatal,
   });
   const payloads = payloadReader(nodeFileSystem, settings.payloadDirectory);
-  const chain = { clock, archive, payloads, node, limits: config.limits };
+  const chain = { clock, archive, payloads, node, limits: LIMITS_MAX };
   const follower = await Follower.create(chain);
   follower.run().catch((error: unknown) => {
     onFatal(toError(error));
@@ -54,6 +55,7 @@ export async function startGateway(settings: GatewaySettings, ports: GatewayPort
   const api = await createApi({
     queries,
     config,
+    blockLimits: () => follower.upgrades().rules.limits,
     network,
     clock,
     logger,

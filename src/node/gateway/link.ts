@@ -3,12 +3,15 @@ import type { LogLevel } from "../../base/runtime/logger.ts";
 import type { GatewayQueries } from "../../protocol/api/gatewayQueries.ts";
 import type { Health, NodeStatus } from "../../protocol/api/health.ts";
 import type { SubmitOutcome } from "../../protocol/api/submission.ts";
+import type { UpgradeStatus } from "../../protocol/api/upgrades.ts";
+import type { Versions } from "../../protocol/api/upgradeViews.ts";
 import type * as Certificate from "../../protocol/Certificate.ts";
 import type { ClusterConfig } from "../../protocol/ClusterConfig.ts";
 import type * as Committee from "../../protocol/Committee.ts";
 import type { Contents } from "../../protocol/Payload.ts";
 import type { CommitteeId, Height } from "../../protocol/scalars.ts";
 import type { Transaction } from "../../protocol/Transaction.ts";
+import type { RecordProof } from "../../protocol/upgrades/recordProof.ts";
 import type { EvidenceAt } from "../chain/evidenceStore.ts";
 import type { FinalBlock } from "../chain/records.ts";
 import type { PublicNetwork } from "./http/routes/handlers.ts";
@@ -25,6 +28,8 @@ export interface NodeUpdate {
   readonly status: NodeStatus;
   readonly health: Health;
   readonly resume: Awaited<ReturnType<GatewayQueries["resume"]>>;
+  readonly upgrades: UpgradeStatus;
+  readonly versions: Versions;
 }
 
 /** The gateway's requests to its node. Each gets exactly one response, so neither side can flood the other. */
@@ -36,6 +41,8 @@ export interface NodeLink {
   committee(id: CommitteeId): Promise<Committee.Committee | undefined>;
   /** Fetches a missing or corrupt payload from other nodes. Resolves to the block with the payload's new location. */
   restorePayload(height: Height): Promise<FinalBlock | undefined>;
+  /** What a handover says about the rules. The node keeps this after it has pruned the payload. */
+  recordProof(height: Height): Promise<RecordProof | undefined>;
   /** Returns the node's metrics in Prometheus format. */
   metrics(): Promise<string>;
 }

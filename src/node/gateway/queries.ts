@@ -95,6 +95,9 @@ export function createQueries(ports: FollowerPorts, follower: Follower): Gateway
     committee: (id) => Promise.resolve(archive.committee(id)),
     evidence: (from, limit) => Promise.resolve(archive.evidence(from, Math.min(limit, EVIDENCE_PAGE_MAX))),
     resume: () => Promise.resolve(follower.resume()),
+    recordProof: (height) => node.recordProof(height),
+    upgrades: () => Promise.resolve(follower.upgrades()),
+    versions: () => Promise.resolve(follower.versions()),
     historyPath: (height, size) => archive.historyPath(height, size),
     subscribe: (listener) => follower.subscribe(listener),
   };

@@ -6,6 +6,7 @@ import type { NamespaceTable } from "../NamespaceTable.ts";
 import type * as Payload from "../Payload.ts";
 import type { CommitteeId, Epoch, Height, NamespaceId } from "../scalars.ts";
 import type { Transaction } from "../Transaction.ts";
+import type { RecordProof } from "../upgrades/recordProof.ts";
 import type { Health, NodeStatus } from "./health.ts";
 import type {
   BlockSummary,
@@ -17,6 +18,8 @@ import type {
 } from "./history.ts";
 import type { PendingResume } from "./resume.ts";
 import type { SubmitOutcome, TransactionPlace } from "./submission.ts";
+import type { UpgradeStatus } from "./upgrades.ts";
+import type { Versions } from "./upgradeViews.ts";
 
 /**
  * The data source behind the HTTP API, which adds proofs, pagination, JSON and limits. All blocks are final.
@@ -53,6 +56,10 @@ export interface GatewayQueries {
   /** Returns up to `limit` evidence entries, starting at `from`. Entries are numbered from 0 as they are verified. */
   evidence(from: number, limit: number): Promise<readonly EvidenceEntry[]>;
   resume(): Promise<PendingResume | undefined>;
+  /** What the handover at this height says about the rules. */
+  recordProof(height: Height): Promise<RecordProof | undefined>;
+  upgrades(): Promise<UpgradeStatus>;
+  versions(): Promise<Versions>;
   /** Inclusion path of the block hash at `height` in the history tree of `size` leaves (`historyTree.prove`). */
   historyPath(height: Height, size: bigint): Promise<readonly Hash[] | undefined>;
   /** Calls `listener` with the latest final height after each finalization. Returns an unsubscribe function. */

@@ -38,6 +38,7 @@ beforeEach(() => {
     poll: never,
     committee: never,
     restorePayload: never,
+    recordProof: never,
   };
   serveGateway(there, transactionBytesMax, host);
   ended = new Promise((resolve) => {
@@ -74,6 +75,7 @@ describe("the channel between gateway and node", () => {
     const node = new NodeChannel(here);
     for (let i = 0; i < RESTORED_MAX; i++) void node.restorePayload(Height(BigInt(i)));
     expect(await node.restorePayload(Height(99n))).toBeUndefined();
+    expect(await node.recordProof(Height(10n))).toBeUndefined();
   });
 
   it("GATE-3: closes if the gateway exceeds its request limit", async () => {

@@ -74,6 +74,8 @@ class ScriptedNode implements GatewayHost {
       status: await queries.status(),
       health: await queries.health(),
       resume: await queries.resume(),
+      upgrades: await queries.upgrades(),
+      versions: await queries.versions(),
     };
   }
 
@@ -91,6 +93,10 @@ class ScriptedNode implements GatewayHost {
 
   committee(id: Parameters<NodeLink["committee"]>[0]): ReturnType<NodeLink["committee"]> {
     return this.#node.queries.committee(id);
+  }
+
+  recordProof(height: Height): ReturnType<NodeLink["recordProof"]> {
+    return this.#node.queries.recordProof(height);
   }
 
   settings(): Promise<never> {

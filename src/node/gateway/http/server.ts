@@ -9,8 +9,9 @@ import { assert } from "../../../base/runtime/assert.ts";
 import type { Clock } from "../../../base/runtime/clock.ts";
 import type { Logger } from "../../../base/runtime/logger.ts";
 import type { GatewayQueries } from "../../../protocol/api/gatewayQueries.ts";
-import type * as ClusterConfig from "../../../protocol/ClusterConfig.ts";
+import * as ClusterConfig from "../../../protocol/ClusterConfig.ts";
 import { addFailures, asProblem, refuseSocket, sendProblem, URL_PART_LENGTH_MAX } from "./errors/failures.ts";
+import { bodyLimit } from "./limits/bodyLimit.ts";
 import { ClientLimits } from "./limits/clientLimits.ts";
 import { defaultApiOptions, type ApiOptions } from "./limits/options.ts";
 import { SUBSCRIBER_BYTES_MAX } from "./limits/subscribers.ts";
@@ -26,12 +27,11 @@ import { acceptBodies, addEndpoint } from "./routes/register.ts";
 import { addStream } from "./routes/stream.ts";
 import { Waiters } from "./routes/waiters.ts";
 
-/** An allowance for the JSON that wraps a submission's data. */
-const JSON_OVERHEAD_BYTES = 4096;
-
 export interface ApiDependencies {
   readonly queries: GatewayQueries;
   readonly config: ClusterConfig.ClusterConfig;
+  /** The limits of the rules in force. The default is those of `config`. */
+  readonly blockLimits?: () => ClusterConfig.BlockLimits;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Registry for `/metrics`. The default is a new one. */
@@ -55,8 +55,12 @@ export interface Api {
 
 export async function createApi(dependencies: ApiDependencies): Promise<Api> {
   const { queries, config, clock, logger, network, page, runbook, nodeMetrics } = dependencies;
-  const { registry = new Registry() } = dependencies;
-  const limits = new ClientLimits({ ...defaultApiOptions, ...dependencies.options }, bodyLimit(config.limits), clock);
+  const { registry = new Registry(), blockLimits = () => config.limits } = dependencies;
+  const limits = new ClientLimits(
+    { ...defaultApiOptions, ...dependencies.options },
+    () => bodyLimit(blockLimits()),
+    clock,
+  );
   const metrics = createApiMetrics(registry);
 
   // Hooks run in the order in which they are added, and cover only the routes that follow.
@@ -73,10 +77,12 @@ export async function createApi(dependencies: ApiDependencies): Promise<Api> {
     waiters.close();
     done();
   });
-  const endpoints = bindRoutes(createHandlers(queries, waiters, config, network, l1Ring(network, clock, logger)));
+  const endpoints = bindRoutes(
+    createHandlers(queries, waiters, { config, blockLimits, network }, l1Ring(network, clock, logger)),
+  );
   for (const endpoint of Object.values(endpoints)) addEndpoint(app, limits, endpoint);
   addStream(app, limits, { queries, clock, metrics, logger });
-  addQuestions(app, limits, { queries, clock, blockLimits: config.limits });
+  addQuestions(app, limits, { queries, clock, blockLimits: ClusterConfig.LIMITS_MAX });
   addOperations(app, { queries, clock, registry, nodeMetrics, runbook });
   addNetworkFile(app, network);
   addPage(app, limits, page, network?.l1Url);
@@ -90,16 +96,11 @@ export async function createApi(dependencies: ApiDependencies): Promise<Api> {
   };
 }
 
-/** API-4: the length of the largest valid submission, as JSON with hexadecimal data. */
-export function bodyLimit({ transactionBytesMax }: ClusterConfig.BlockLimits): number {
-  return 2 * transactionBytesMax + JSON_OVERHEAD_BYTES;
-}
-
 function createPublicServer(limits: ClientLimits, clock: Clock, logger: Logger): FastifyInstance {
   const { requestTimeoutMs, sendTimeoutMs, connectionsMax, connectionsPerAddressMax, proxies } = limits.options;
   return createServer({
     exposure: "public",
-    bodyBytesMax: limits.bodyBytesMax,
+    bodyBytesMax: bodyLimit(ClusterConfig.LIMITS_MAX),
     requestTimeoutMs,
     silenceTimeoutMs: requestTimeoutMs + sendTimeoutMs,
     connections: {

@@ -5,8 +5,9 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 
 import { systemClock } from "../../../../src/base/runtime/clock.ts";
 import { silentLogger } from "../../../../src/base/runtime/logger.ts";
+import { bodyLimit } from "../../../../src/node/gateway/http/limits/bodyLimit.ts";
 import { OCTETS, routes } from "../../../../src/node/gateway/http/routes/table.ts";
-import { bodyLimit, createApi, type Api } from "../../../../src/node/gateway/http/server.ts";
+import { createApi, type Api } from "../../../../src/node/gateway/http/server.ts";
 import { problemKinds } from "../../../../src/protocol/api/problemKinds.ts";
 import { campaignSize } from "../../../support/campaignSize.ts";
 import { Chain, config, makeCommittee } from "../../../support/chain.ts";

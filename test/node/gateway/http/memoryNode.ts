@@ -6,6 +6,7 @@ import type { GatewayQueries } from "../../../../src/protocol/api/gatewayQueries
 import type { Health } from "../../../../src/protocol/api/health.ts";
 import type { FinalizationQuery, FinalizedBlock } from "../../../../src/protocol/api/history.ts";
 import type { SubmitOutcome } from "../../../../src/protocol/api/submission.ts";
+import type { UpgradeStatus } from "../../../../src/protocol/api/upgrades.ts";
 import type { Evidence } from "../../../../src/protocol/Evidence.ts";
 import type { FinalizedHeader } from "../../../../src/protocol/lightclient/finalizedHeader.ts";
 import * as HistoryTree from "../../../../src/protocol/lightclient/historyTree.ts";
@@ -14,6 +15,7 @@ import { Height, ValidatorId, View, type NamespaceId } from "../../../../src/pro
 import * as Transaction from "../../../../src/protocol/Transaction.ts";
 import { EPOCH_LENGTH, type Chain, type ChainBlock } from "../../../support/chain.ts";
 import { memoryHashLog } from "../../../support/memoryHashLog.ts";
+import { upgradeStatus, VERSIONS } from "../../../support/upgradeStatus.ts";
 
 /** A node without consensus. It serves a hand-built chain and finalizes submissions on demand. */
 export interface MemoryNode {
@@ -28,6 +30,7 @@ export interface MemoryNode {
   /** Payloads below this height are gone. */
   prune(height: bigint): void;
   setProblems(...problems: Health["problems"]): void;
+  setUpgrades(changes: Partial<UpgradeStatus>): void;
   setResume(resume: Awaited<ReturnType<GatewayQueries["resume"]>>): void;
 }
 
@@ -38,6 +41,7 @@ export function memoryNode(chain: Chain): MemoryNode {
   let problems: Health["problems"] = [];
   let refusal: SubmitOutcome | undefined;
   let resume: Awaited<ReturnType<GatewayQueries["resume"]>>;
+  let upgrades = upgradeStatus();
   const evidence: Evidence[] = [];
   const waiting: Transaction.Transaction[] = [];
   const listeners = new Set<(height: Height) => void>();
@@ -142,6 +146,9 @@ export function memoryNode(chain: Chain): MemoryNode {
     handover: (epoch) => Promise.resolve(chain.finalizations.get(epoch * BigInt(EPOCH_LENGTH))),
     committee: (id) => Promise.resolve(chain.committees.find(({ committee }) => committee.id === id)?.committee),
     resume: () => Promise.resolve(resume),
+    recordProof: () => Promise.resolve(undefined),
+    upgrades: () => Promise.resolve(upgrades),
+    versions: () => Promise.resolve(VERSIONS),
     evidence: (from, limit) =>
       Promise.resolve(evidence.map((each, number) => ({ number, evidence: each })).slice(from, from + limit)),
     historyPath: async (height, size) => {
@@ -171,6 +178,7 @@ export function memoryNode(chain: Chain): MemoryNode {
     prune: (height) => {
       oldest = height;
     },
+    setUpgrades: (changes) => void (upgrades = upgradeStatus(changes)),
     setResume: (given) => {
       resume = given;
     },

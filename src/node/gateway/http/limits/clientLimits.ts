@@ -4,6 +4,7 @@ import { addressGroup } from "../../../../base/http/addressGroup.ts";
 import { limitRate } from "../../../../base/http/rateLimit.ts";
 import type { Clock } from "../../../../base/runtime/clock.ts";
 import { ProblemError } from "../errors/problem.ts";
+import { limitBodies } from "./bodyLimit.ts";
 import { Lessees } from "./lessees.ts";
 import type { ApiOptions } from "./options.ts";
 import { PayloadQueue } from "./payloadQueue.ts";
@@ -32,17 +33,17 @@ export interface ResponseBody {
 /** Everything that keeps one client from using up the gateway. All of it prefers the addresses that use a lease. */
 export class ClientLimits {
   readonly options: ApiOptions;
-  readonly bodyBytesMax: number;
   readonly lessees: Lessees;
   readonly subscribers: Subscribers;
   readonly unsent: UnsentResponses;
+  readonly #bodyBytesMax: () => number;
   readonly #arriving: ArrivingRequests;
   readonly #turns: Turns;
   readonly #payloadQueue: PayloadQueue;
 
-  constructor(options: ApiOptions, bodyBytesMax: number, clock: Clock) {
+  constructor(options: ApiOptions, bodyBytesMax: () => number, clock: Clock) {
     this.options = options;
-    this.bodyBytesMax = bodyBytesMax;
+    this.#bodyBytesMax = bodyBytesMax;
     this.lessees = new Lessees(clock);
     const { isPreferred } = this.lessees;
     this.subscribers = new Subscribers(options, clock, isPreferred);
@@ -63,12 +64,13 @@ export class ClientLimits {
         new ProblemError("rate-limited", "too many requests from this address", { maximum }, retryAfterMs),
     });
     app.addHook("onRequest", (request, _reply, done) => this.#admit(request, done));
+    limitBodies(app, this.#bodyBytesMax);
   }
 
   #admit({ headers, ip, raw }: FastifyRequest, start: () => void): void {
     // A chunked body does not state its length, so it counts as the longest.
-    const unstated = headers["transfer-encoding"] === undefined ? 0 : this.bodyBytesMax;
-    const bytes = Math.min(Number(headers["content-length"] ?? unstated), this.bodyBytesMax);
+    const unstated = headers["transfer-encoding"] === undefined ? 0 : this.#bodyBytesMax();
+    const bytes = Math.min(Number(headers["content-length"] ?? unstated), this.#bodyBytesMax());
     const address = addressGroup(ip);
     this.#arriving.add(address, bytes, raw, raw.socket);
     this.#turns.take(address, bytes, () => {

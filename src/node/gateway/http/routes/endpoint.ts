@@ -124,6 +124,9 @@ export function bindRoutes(handlers: Handlers): Readonly<Record<keyof Handlers, 
     getResume: endpoint(routes.getResume, handlers.getResume),
     getHistoryProof: endpoint(routes.getHistoryProof, handlers.getHistoryProof),
     getNetwork: endpoint(routes.getNetwork, handlers.getNetwork),
+    getCluster: endpoint(routes.getCluster, handlers.getCluster),
+    getRules: endpoint(routes.getRules, handlers.getRules),
+    getVersions: endpoint(routes.getVersions, handlers.getVersions),
     getStatus: endpoint(routes.getStatus, handlers.getStatus),
   };
 }

@@ -4,7 +4,7 @@ import type { GatewayQueries } from "../../../../protocol/api/gatewayQueries.ts"
 import type { FinalizationQuery } from "../../../../protocol/api/history.ts";
 import * as Views from "../../../../protocol/api/views.ts";
 import * as Wire from "../../../../protocol/api/wire.ts";
-import type { ClusterConfig } from "../../../../protocol/ClusterConfig.ts";
+import type { BlockLimits, ClusterConfig } from "../../../../protocol/ClusterConfig.ts";
 import type { NamespaceBlock } from "../../../../protocol/lightclient/confirmation.ts";
 import type { FinalizedHeader } from "../../../../protocol/lightclient/finalizedHeader.ts";
 import { Epoch, Height } from "../../../../protocol/scalars.ts";
@@ -28,16 +28,23 @@ export const SUMMARY_ROWS_MAX = 10_000;
 /** The addresses of the contracts. */
 export type PublicNetwork = z.output<typeof Views.network>;
 
+/** What a gateway says about its network. */
+export interface NetworkSettings {
+  readonly config: ClusterConfig;
+  /** The limits of the rules in force. */
+  readonly blockLimits: () => BlockLimits;
+  readonly network: PublicNetwork | undefined;
+}
+
 export function createHandlers(
   queries: GatewayQueries,
   waiters: Waiters,
-  config: ClusterConfig,
-  network: PublicNetwork | undefined,
+  { config, blockLimits, network }: NetworkSettings,
   readRing: ReadRing,
 ): Handlers {
   const reader = createChainReader(queries);
   return {
-    ...submitHandlers(queries, reader, waiters, config.limits),
+    ...submitHandlers(queries, reader, waiters, blockLimits),
     ...confirmationHandlers(queries, reader, waiters),
     ...calldataHandlers(queries, reader, readRing, network?.confirmationVerifier),
     ...blockHandlers(queries, reader),
@@ -46,10 +53,13 @@ export function createHandlers(
       if (network !== undefined) return Promise.resolve(network);
       return Promise.reject(new ProblemError("unknown-network", "try another node", {}));
     },
+    getCluster: () => Promise.resolve(config),
+    getRules: () => queries.upgrades(),
+    getVersions: () => queries.versions(),
     getParticipation: () => queries.participation(),
     getStatus: async () => {
       const status = await queries.status();
-      return { ...status, epochLength: BigInt(config.epochLength), limits: config.limits };
+      return { ...status, epochLength: BigInt(config.epochLength), limits: blockLimits() };
     },
   };
 }

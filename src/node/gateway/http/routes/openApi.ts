@@ -1,6 +1,7 @@
 import * as z from "zod";
 
 import { PROBLEM_MEDIA_TYPE } from "../../../../base/http/problemDetails.ts";
+import * as UpgradeViews from "../../../../protocol/api/upgradeViews.ts";
 import * as Views from "../../../../protocol/api/views.ts";
 import * as Wire from "../../../../protocol/api/wire.ts";
 import { PARAMETER_EXAMPLES, RESPONSE_EXAMPLES, SUBMISSION_EXAMPLE } from "./examples.ts";
@@ -14,7 +15,7 @@ type Json = Readonly<Record<string, unknown>>;
 
 /** Schemas stay inline, where programs already read them. Code generators name their types after these titles. */
 const TITLES = new Map<unknown, string>(
-  Object.entries({ ...Views, ...Wire }).map(([name, schema]) => [schema, capitalized(name)]),
+  Object.entries({ ...Views, ...UpgradeViews, ...Wire }).map(([name, schema]) => [schema, capitalized(name)]),
 );
 
 function capitalized(name: string): string {

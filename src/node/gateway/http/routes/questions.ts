@@ -9,6 +9,7 @@ import { QUESTIONS_PATH } from "../../../../protocol/api/wire.ts";
 import type { BlockLimits } from "../../../../protocol/ClusterConfig.ts";
 import * as Payload from "../../../../protocol/Payload.ts";
 import { Height } from "../../../../protocol/scalars.ts";
+import * as RecordProof from "../../../../protocol/upgrades/recordProof.ts";
 import { decodeQuestion, encodeAnswer, type Question } from "../../../chain/question.ts";
 import { answer, NEXT_BLOCK_MS, type Served } from "../../../chain/serve.ts";
 import { ProblemError } from "../errors/problem.ts";
@@ -74,6 +75,12 @@ function servedFrom({ queries, clock }: QuestionsContext, sender: string): Serve
       const block = await queries.blockByHash(hash);
       const payload = block && (await queries.payload(block.header.height));
       return payload && Payload.encode(payload);
+    },
+    record: async (hash) => {
+      const block = await queries.blockByHash(hash);
+      const proof = block && (await queries.recordProof(block.header.height));
+      // The asking node would blame this gateway for an incomplete proof.
+      return block && proof && RecordProof.verify(block.header, proof) ? proof : undefined;
     },
     view: () => Promise.resolve(undefined),
     submit: (transaction) => queries.submit(transaction, sender),

@@ -16,7 +16,7 @@ export function submitHandlers(
   queries: GatewayQueries,
   reader: ChainReader,
   waiters: Waiters,
-  limits: BlockLimits,
+  limits: () => BlockLimits,
 ): SubmitHandlers {
   /**
    * API-9: a receipt for an old transaction requires reading a payload from disk, so clients must use the confirmation
@@ -34,7 +34,7 @@ export function submitHandlers(
           ? Transaction.plain(namespace, body.data)
           : Transaction.leased(namespace, body.data, query.lease);
       const bytes = transaction.envelope.length;
-      checkLength(bytes, limits.transactionBytesMax);
+      checkLength(bytes, limits().transactionBytesMax);
       const hash = Transaction.hash(transaction);
       const outcome = await queries.submit(transaction, caller.address, hash);
       if (outcome.kind === "accepted" && outcome.lease !== undefined) caller.usedLease(outcome.lease);
@@ -53,7 +53,7 @@ export function submitHandlers(
   };
 }
 
-/** An envelope above the cluster's limit can never be in a block. */
+/** An envelope above the limit in force cannot be in a block. */
 function checkLength(bytes: number, maximum: number): void {
   if (bytes <= maximum) return;
   throw new ProblemError(

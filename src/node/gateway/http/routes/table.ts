@@ -2,6 +2,7 @@ import * as z from "zod";
 
 import * as Calldata from "../../../../protocol/api/calldata.ts";
 import * as Scalar from "../../../../protocol/api/scalars.ts";
+import * as UpgradeViews from "../../../../protocol/api/upgradeViews.ts";
 import * as Views from "../../../../protocol/api/views.ts";
 import * as Wire from "../../../../protocol/api/wire.ts";
 import * as Payload from "../../../../protocol/Payload.ts";
@@ -252,6 +253,26 @@ export const routes = {
     path: "/v1/network",
     summary: "The network's contract addresses on L1. Not authenticated: compare them with the published addresses.",
     response: Views.network,
+  },
+  getCluster: {
+    ...GET,
+    path: "/v1/cluster",
+    summary: "The settings with which the network started. The genesis hash authenticates them.",
+    response: UpgradeViews.cluster,
+  },
+  getRules: {
+    ...GET,
+    path: "/v1/rules",
+    summary:
+      "The rules in force, pending rules, and the rules that members have signed. Not authenticated: the named handovers prove the first two.",
+    response: UpgradeViews.upgradeStatus,
+  },
+  getVersions: {
+    ...GET,
+    path: "/v1/versions",
+    summary:
+      "The software and protocol versions of this node, and of each member that it is connected to. Not authenticated.",
+    response: UpgradeViews.versions,
   },
   getStatus: {
     ...GET,
