@@ -318,6 +318,24 @@ groups:
         annotations:
           summary: "two conflicting blocks are final"
           runbook_url: http://127.0.0.1:8080/runbook/CremaFork
+      - alert: CremaRulesPending
+        expr: >-
+          max(crema_pending_rules_number) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "the network's rules are about to change"
+          runbook_url: http://127.0.0.1:8080/runbook/CremaRulesPending
+      - alert: CremaRulesUnsupported
+        expr: >-
+          crema_pending_rules_version > crema_protocol_version_max or crema_rules_version > crema_protocol_version_max
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "a node cannot run the pending rules, or those in force"
+          runbook_url: http://127.0.0.1:8080/runbook/CremaRulesUnsupported
       - alert: CremaStoreGrowing
         expr: >-
           deriv(crema_store_bytes{part="chain"}[6h]) * 86400 > 5e10

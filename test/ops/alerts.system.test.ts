@@ -19,6 +19,7 @@ import { measureLag } from "../../src/node/gateway/lagMetrics.ts";
 import type { NodeProblem } from "../../src/node/health/problems.ts";
 import { createConsensusMetrics, measuredSigner } from "../../src/node/metrics/consensusMetrics.ts";
 import { registerNodeMetrics } from "../../src/node/metrics/nodeMetrics.ts";
+import { registerUpgradeMetrics } from "../../src/node/metrics/upgradeMetrics.ts";
 import { createMetrics as createSignerMetrics, type Metrics as SignerMetrics } from "../../src/opstack/bond/metrics.ts";
 import {
   createMetrics as createSidecarMetrics,
@@ -29,6 +30,7 @@ import * as Genesis from "../../src/protocol/Genesis.ts";
 import { CommitteeId, Epoch, Height, ValidatorId, View } from "../../src/protocol/scalars.ts";
 import { config } from "../node/engine/support/fourMembers.ts";
 import { manualClock, type ManualClock } from "../support/manualClock.ts";
+import { nextRules, upgradeStatus, VERSIONS } from "../support/upgradeStatus.ts";
 
 const RULES = fileURLToPath(new URL("../../ops/prometheus/alerts.yaml", import.meta.url));
 const MINUTE_MS = 60_000;
@@ -69,6 +71,7 @@ const healthy = {
   lightClient: "live" as LightClientState,
   anchorLag: 10n,
   newBytesPerMinute: 0,
+  upgrades: upgradeStatus(),
   // A sidecar of an OP Stack chain
   confirms: true,
   reachesL1: true,
@@ -105,6 +108,9 @@ const givenUp: Output = {
   type: "broadcast-certificate",
   certificate: { vote, absent: new Uint8Array(1), signature: new Uint8Array(96) },
 };
+
+const pendingRules = (version: number) =>
+  upgradeStatus({ pending: { rules: nextRules({ version }), height: Height(10n) } });
 
 /** Every alert, with the faults that trigger it and any other alerts that fire with it. */
 const FAULTS: readonly (readonly [alert: string, what: string, fault: Fault, others?: readonly string[]])[] = [
@@ -169,6 +175,9 @@ const FAULTS: readonly (readonly [alert: string, what: string, fault: Fault, oth
   ["CremaRemoteClientBehind", "a light client was frozen", { isRemoteFrozen: true }],
   ["CremaSlashed", "both have voted", { problems: ["slashed"] }, ["CremaNodeNotReady"]],
   ["CremaSignerRefuses", "the signer is asked twice", { event: ({ sign }) => void sign("below-floor") }],
+  ["CremaRulesPending", "a handover has adopted rules", { upgrades: pendingRules(2) }],
+  ["CremaRulesUnsupported", "a later version is pending", { upgrades: pendingRules(3) }, ["CremaRulesPending"]],
+  ["CremaRulesUnsupported", "it is in force", { upgrades: upgradeStatus({ rules: nextRules({ version: 3 }) }) }],
   ["CremaPeersFew", "a validator is cut off", { peers: 2 }],
   ["CremaL1Stale", "no L1 endpoint responds", { l1Answers: false }],
   ["CremaL1Stale", "the validator's view of L1 is old", { l1Finalizes: false }],
@@ -268,6 +277,7 @@ function validator(clock: ManualClock, now: () => Situation) {
       ),
   });
   measureLag(registry, () => now());
+  registerUpgradeMetrics(registry, { upgrades: () => now().upgrades, versions: () => VERSIONS });
   const seen = { finalizedMs: 0n, l1Number: 1_000n, bytes: 0 };
   registerNodeMetrics(registry, {
     core: {

@@ -17,6 +17,7 @@ import { readRunbook } from "../../src/node/gateway/runbook.ts";
 import { NODE_PROBLEMS } from "../../src/node/health/problems.ts";
 import { createConsensusMetrics, measuredSigner } from "../../src/node/metrics/consensusMetrics.ts";
 import { registerNodeMetrics } from "../../src/node/metrics/nodeMetrics.ts";
+import { registerUpgradeMetrics } from "../../src/node/metrics/upgradeMetrics.ts";
 import { createMetrics as createSignerMetrics } from "../../src/opstack/bond/metrics.ts";
 import { createMetrics as createSidecarMetrics } from "../../src/opstack/sidecar/metrics.ts";
 import { metricsOf } from "./promql.ts";
@@ -93,6 +94,7 @@ function validatorRegistry(): Registry {
     clock: systemClock,
     storeBytes: () => Promise.resolve({}),
   });
+  registerUpgradeMetrics(registry, { upgrades: never, versions: never });
   for (const metric of registry.getMetricsAsArray()) Object.assign(metric, { collect: undefined });
   return registry;
 }

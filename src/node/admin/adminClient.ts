@@ -10,24 +10,45 @@ import {
   MEMBERS_PATH,
   membersBody,
   RESUME_PATH,
-  resumeAnswerBody,
+  signingAnswerBody,
+  upgradeRequestBody,
+  UPGRADES_PATH,
+  upgradesBody,
   WARNINGS_PATH,
   type HealthAtHeight,
   type Members,
   type resumeRequestBody,
+  type UpgradeReport,
+  type UpgradeRequest,
 } from "./adminMessages.ts";
 
 /** How long a command waits for the node. */
 const ADMIN_TIMEOUT_MS = 30_000;
-/** Enough for the addresses of three committees. */
-const ANSWER_BYTES_MAX = 256 * 1024;
+/** Enough for the most rules that a committee can sign. */
+const ANSWER_BYTES_MAX = 1024 * 1024;
 
 /** Asks the node that uses `dataDir` to sign a resume. Resolves to null on success, or else to the refusal. */
 export async function requestResumeSignature(
   dataDir: string,
   request: z.input<typeof resumeRequestBody>,
 ): Promise<Readonly<Record<string, unknown>> | null> {
-  return resumeAnswerBody.parse(await ask(dataDir, "POST", RESUME_PATH, JSON.stringify(request))).refusal;
+  return signingAnswerBody.parse(await ask(dataDir, "POST", RESUME_PATH, JSON.stringify(request))).refusal;
+}
+
+/** Asks the node to sign rules, or only to check them. Resolves to null on success, or else to the refusal. */
+export async function requestUpgradeSignature(
+  dataDir: string,
+  request: UpgradeRequest,
+): Promise<Readonly<Record<string, unknown>> | null> {
+  const body = JSON.stringify(z.encode(upgradeRequestBody, request));
+  return signingAnswerBody.parse(await ask(dataDir, "POST", UPGRADES_PATH, body)).refusal;
+}
+
+export async function requestUpgrades(dataDir: string): Promise<UpgradeReport> {
+  const answer = await ask(dataDir, "GET", UPGRADES_PATH, "", null);
+  if (answer === null)
+    throw new AdminError("the node runs the first release, which cannot change rules: upgrade it first");
+  return upgradesBody.parse(answer);
 }
 
 export async function requestHealth(dataDir: string): Promise<HealthAtHeight> {

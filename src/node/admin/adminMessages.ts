@@ -4,19 +4,23 @@ import * as z from "zod";
 
 import { DUTIES } from "../../protocol/api/health.ts";
 import * as Scalar from "../../protocol/api/scalars.ts";
+import * as UpgradeViews from "../../protocol/api/upgradeViews.ts";
 
 export const RESUME_PATH = "/resume";
 export const HEALTH_PATH = "/health";
 /** A route of its own, because older commands reject unknown fields in the health. */
 export const WARNINGS_PATH = "/warnings";
 export const MEMBERS_PATH = "/members";
+export const UPGRADES_PATH = "/upgrades";
 
 export const resumeRequestBody = z.strictObject({
   epoch: Scalar.epoch,
   block: Scalar.hash,
   committee: Scalar.committeeId,
 });
-export const resumeAnswerBody = z.object({ refusal: z.record(z.string(), z.json()).nullable() });
+export const signingAnswerBody = z.object({ refusal: z.record(z.string(), z.json()).nullable() });
+export const upgradeRequestBody = z.strictObject({ rules: UpgradeViews.rules, isDryRun: z.boolean() });
+export const upgradesBody = z.object({ status: UpgradeViews.upgradeStatus, versions: UpgradeViews.versions });
 export const healthBody = z.object({
   height: Scalar.height,
   duty: z.enum(DUTIES),
@@ -30,6 +34,9 @@ export const healthBody = z.object({
 export const membersBody = z.array(
   z.object({ address: z.string().nullable(), connected: z.boolean(), validator: z.int().optional() }),
 );
+
+export type UpgradeRequest = z.output<typeof upgradeRequestBody>;
+export type UpgradeReport = z.output<typeof upgradesBody>;
 
 /** The other members, from L1. A node of the first release does not send their numbers. */
 export type Members = z.output<typeof membersBody>;

@@ -9,6 +9,7 @@ import { toJson } from "../../base/codec/json.ts";
 import { createServer } from "../../base/http/server.ts";
 import { codeOf } from "../../base/runtime/errors.ts";
 import type { ResumeRefusal, ResumeRequest } from "../../protocol/api/resume.ts";
+import type { UpgradeRefusal } from "../../protocol/api/upgrades.ts";
 import {
   AdminError,
   adminSocketPath,
@@ -16,9 +17,14 @@ import {
   MEMBERS_PATH,
   RESUME_PATH,
   resumeRequestBody,
+  upgradeRequestBody,
+  UPGRADES_PATH,
+  upgradesBody,
   WARNINGS_PATH,
   type HealthAtHeight,
   type Members,
+  type UpgradeReport,
+  type UpgradeRequest,
 } from "./adminMessages.ts";
 
 /** The maximum size of a request body. */
@@ -33,6 +39,12 @@ export interface AdminCommands {
   /** Failures that do not keep the node from being ready. */
   warnings?(): readonly string[];
   members(): Members;
+  readonly upgrades?: UpgradeCommands;
+}
+
+export interface UpgradeCommands {
+  report(): UpgradeReport;
+  sign(request: UpgradeRequest): Promise<UpgradeRefusal | undefined>;
 }
 
 /** RESUME-9: operators control their node through a socket in its directory, which only the node's own user can open. */
@@ -86,6 +98,16 @@ function addCommands(app: FastifyInstance, commands: AdminCommands): void {
     const request = resumeRequestBody.safeParse(parse(String(body)));
     if (!request.success) return send(reply, 400, { reason: z.prettifyError(request.error) });
     return send(reply, 200, { refusal: (await commands.signResume(request.data)) ?? null });
+  });
+  if (commands.upgrades !== undefined) addUpgrades(app, commands.upgrades);
+}
+
+function addUpgrades(app: FastifyInstance, upgrades: UpgradeCommands): void {
+  app.get(UPGRADES_PATH, (_request, reply) => send(reply, 200, z.encode(upgradesBody, upgrades.report())));
+  app.post(UPGRADES_PATH, async ({ body }, reply) => {
+    const request = upgradeRequestBody.safeParse(parse(String(body)));
+    if (!request.success) return send(reply, 400, { reason: z.prettifyError(request.error) });
+    return send(reply, 200, { refusal: (await upgrades.sign(request.data)) ?? null });
   });
 }
 

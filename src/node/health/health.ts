@@ -4,6 +4,7 @@ import type { Clock } from "../../base/runtime/clock.ts";
 import type { Logger } from "../../base/runtime/logger.ts";
 import type { L1Follower } from "../../l1/follower/l1Follower.ts";
 import type { Duty, Health, NodeStatus } from "../../protocol/api/health.ts";
+import type { UpgradeStatus } from "../../protocol/api/upgrades.ts";
 import type { Member } from "../../protocol/Committee.ts";
 import type { Stage } from "../core/activity.ts";
 import type { Core } from "../core/core.ts";
@@ -17,6 +18,7 @@ import { watchL1, type WatchedL1 } from "./l1Watch.ts";
 import { describeAbsent, reachesQuorum } from "./peerWatch.ts";
 import { describeProblem, type Finding, type NodeProblem } from "./problems.ts";
 import { watchProgress } from "./progress.ts";
+import { rulesFinding, rulesWarnings } from "./rulesFindings.ts";
 
 /** A member that has signed nothing for this long is considered not to be voting. */
 export const SILENT_MS = 30_000;
@@ -58,6 +60,7 @@ export interface HealthPorts {
   readonly peers?: () => readonly PeerStatus[];
   /** The gateways that this node gets blocks from. */
   readonly sources?: () => readonly SourceState[];
+  readonly upgrades?: () => UpgradeStatus;
   /** What is wrong with this node's own gateway. */
   readonly gateway?: () => Finding | undefined;
 }
@@ -79,6 +82,8 @@ export function watchHealth(ports: HealthPorts): HealthWatch {
   /** When all members were last connected, and when a quorum was. */
   let completeMs = unblockedSinceMs;
   let quorumMs = unblockedSinceMs;
+  /** When the node last knew the rules of its epoch, or had no need to. */
+  let rulesKnownMs = unblockedSinceMs;
   let warnings: readonly string[] = [];
 
   const signers = () => own?.keys.signers() ?? [];
@@ -161,6 +166,9 @@ export function watchHealth(ports: HealthPorts): HealthWatch {
     if (!isTransportKeyValid) add({ code: "unknown-transport-key" });
     if (core.isForked) add({ code: "fork" });
     else if (["expired", "frozen"].includes(l1.lightClient())) add({ code: "light-client" });
+    const upgrades = ports.upgrades?.();
+    if (upgrades?.isCurrent !== false || stage !== "running") rulesKnownMs = nowMs;
+    add(upgrades && rulesFinding(upgrades, nowMs - rulesKnownMs));
     add(ofPeers.finding);
     const isStarved = ofChain?.code === "stale" || ofChain?.code === "stuck" || stage === "without-committee";
     const ofSources = isStarved && duty !== "member" && status.peers === 0 ? sourceFinding(sources, stage) : undefined;
@@ -179,7 +187,11 @@ export function watchHealth(ports: HealthPorts): HealthWatch {
     const isVoting =
       duty === "member" && isTransportKeyValid && signedMs !== undefined && nowMs - signedMs <= SILENT_MS;
     const health = { duty, ...(entry && { validator: entry.id }), isVoting, problems: found.map(describeProblem) };
-    const general = [...ofL1.warnings, ...(ofPeers.warning === undefined ? [] : [ofPeers.warning])];
+    const general = [
+      ...ofL1.warnings,
+      ...(ofPeers.warning === undefined ? [] : [ofPeers.warning]),
+      ...(upgrades === undefined ? [] : rulesWarnings(upgrades)),
+    ];
     // The gateways log their own failures.
     log(health, general);
     warnings = [...general, ...(ofSources === undefined ? describeSources(sources ?? []) : [])];

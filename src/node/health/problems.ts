@@ -71,6 +71,14 @@ const PROBLEMS = {
     "The light client on L1 has expired or is frozen, so all validators have stopped voting.",
     "Coordinate with the other operators as described in docs/runbook/CremaLightClientDead.md.",
   ],
+  "rules-unsupported": [
+    "This release cannot run the rules in force, so the node has stopped voting.",
+    "Upgrade the node. See docs/runbook/CremaRulesUnsupported.md.",
+  ],
+  "rules-unknown": [
+    "The node has lacked the record of its last handover for {age}, so it does not know the rules and cannot vote.",
+    "Check that it can reach the other members, or the nodes listed in `gateways`.",
+  ],
   "no-peers": [
     "No other member of the committee is connected.",
     "Check that your firewall allows connections to and from the addresses that `crema members` lists.",
@@ -100,6 +108,7 @@ const LASTING: ReadonlySet<NodeProblem> = new Set([
   "foreign-signature",
   "unknown-transport-key",
   "slashed",
+  "rules-unsupported",
   "clock",
 ]);
 

@@ -3,6 +3,8 @@ import { join } from "node:path";
 import { mayPass } from "../../base/runtime/mayPass.ts";
 import type { L1View } from "../../l1/follower/l1View.ts";
 import type { Health, NodeStatus } from "../../protocol/api/health.ts";
+import type { Versions } from "../../protocol/api/upgradeViews.ts";
+import { LIMITS_MAX } from "../../protocol/ClusterConfig.ts";
 import { openAdminSocket, type AdminCommands } from "../admin/adminSocket.ts";
 import type { Core } from "../core/core.ts";
 import type { HealthWatch } from "../health/health.ts";
@@ -15,10 +17,17 @@ import { GatewayProcess } from "../supervisor/gatewayProcess.ts";
 import { createNodeLink } from "../supervisor/nodeLink.ts";
 import type { Context } from "./context.ts";
 
+interface Administered {
+  readonly core: Core;
+  readonly transport: TlsTransport;
+  readonly l1: L1View;
+  readonly versions: () => Versions;
+}
+
 /** If the socket path is too long, the node logs a warning and runs without an admin socket. */
 export async function openAdmin(
   context: Context,
-  { core, transport, l1 }: { readonly core: Core; readonly transport: TlsTransport; readonly l1: L1View },
+  { core, transport, l1, versions }: Administered,
   health: HealthWatch,
   warnings: () => readonly string[],
 ): Promise<void> {
@@ -32,6 +41,10 @@ export async function openAdmin(
     },
     warnings,
     signResume: (request) => core.signResume(request),
+    upgrades: {
+      report: () => ({ status: core.upgrades(), versions: versions() }),
+      sign: ({ rules, isDryRun }) => (isDryRun ? Promise.resolve(core.checkUpgrade(rules)) : core.signUpgrade(rules)),
+    },
     health: () => {
       const status = core.status();
       return { height: status.height, ...health(status) };
@@ -41,7 +54,9 @@ export async function openAdmin(
     parts.add("admin socket", await openAdminSocket(config.dataDir, commands), (part) => part.close());
   } catch (error) {
     if (mayPass(error)) throw error;
-    ports.logger.warn("no admin socket: `crema resume` and `crema health` cannot reach this node", { error });
+    ports.logger.warn("no admin socket: `crema resume`, `crema upgrade` and `crema health` cannot reach this node", {
+      error,
+    });
   }
 }
 
@@ -54,9 +69,14 @@ export function sizeOfStores({ config, ports }: Context): ReturnType<typeof stor
   return storeSize(directories, ports.clock);
 }
 
-export function createGateway(context: Context, core: Core, health: (status: NodeStatus) => Health): GatewayProcess {
+export function createGateway(
+  context: Context,
+  core: Core,
+  health: (status: NodeStatus) => Health,
+  versions: () => Versions,
+): GatewayProcess {
   const { config, cluster, ports, parts, registry } = context;
-  const node = createNodeLink(core, ports.clock, registry, health);
+  const node = createNodeLink(core, ports.clock, registry, health, versions);
   parts.add("link to the gateway", node, (part) => {
     part.close();
   });
@@ -79,7 +99,7 @@ export function createGateway(context: Context, core: Core, health: (status: Nod
     clock,
     logger,
     node,
-    spawn: (host) => spawnGateway(host, cluster.limits.transactionBytesMax, ports),
+    spawn: (host) => spawnGateway(host, LIMITS_MAX.transactionBytesMax, ports),
   });
   return parts.add("gateway", gateway, (part) => part.close());
 }

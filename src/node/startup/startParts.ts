@@ -2,14 +2,18 @@ import { every } from "../../base/runtime/every.ts";
 import { aborted } from "../../base/runtime/timeLimit.ts";
 import { checkContracts } from "../../l1/deployment/contractCheck.ts";
 import type { Health } from "../../protocol/api/health.ts";
+import type { UpgradeStatus } from "../../protocol/api/upgrades.ts";
+import type { Versions } from "../../protocol/api/upgradeViews.ts";
 import * as Genesis from "../../protocol/Genesis.ts";
 import { ClockWatch } from "../health/clockWatch.ts";
 import { watchHealth, type HealthWatch } from "../health/health.ts";
 import { isBroken } from "../health/problems.ts";
+import { memberVersions } from "../mesh/memberVersions.ts";
 import { registerNodeMetrics } from "../metrics/nodeMetrics.ts";
+import { registerUpgradeMetrics } from "../metrics/upgradeMetrics.ts";
 import { openBls } from "../setup/openBls.ts";
 import { openJournal } from "../setup/openStorage.ts";
-import { openSources, openTransport } from "./connections.ts";
+import { openSources, openTransport, ownVersion } from "./connections.ts";
 import type { Context, Role } from "./context.ts";
 import { openFollower, openL1 } from "./ethereum.ts";
 import { openCore } from "./openCore.ts";
@@ -45,7 +49,13 @@ export async function startParts(context: Context): Promise<Started> {
   const journal = parts.add("journal", await openJournal(context.config.dataDir, ports.logger), (part) => part.close());
   const transport = await openTransport(context, own?.transportSeed);
   const { clock, logger } = ports;
-  const clockWatch = new ClockWatch(clock, cluster);
+  const clockWatch = new ClockWatch(clock, {
+    maxClockDriftMs: cluster.maxClockDriftMs,
+    // Only health checks read this, and they start after the core has opened.
+    get deltaMs(): number {
+      return core.upgrades().rules.deltaMs;
+    },
+  });
   const sources = openSources(context);
   const core = await openCore(context, {
     bls,
@@ -56,7 +66,10 @@ export async function startParts(context: Context): Promise<Started> {
     sources,
     ...(own && { keys: own.keys }),
   });
-  const gateway = createGateway(context, core, (status) => health(status));
+  const version = ownVersion();
+  const versions = (): Versions => memberVersions(version, follower.committee(core.status().committee), transport);
+  const upgrades = (): UpgradeStatus => core.upgrades();
+  const gateway = createGateway(context, core, (status) => health(status), versions);
   const health: HealthWatch = watchHealth({
     core,
     l1: follower,
@@ -66,6 +79,7 @@ export async function startParts(context: Context): Promise<Started> {
     clockErrorMs: () => clockWatch.errorMs(),
     peers: () => transport.peers(),
     sources: () => sources.states(),
+    upgrades,
     gateway: () => gateway.finding(),
   });
   follower.start();
@@ -86,11 +100,12 @@ export async function startParts(context: Context): Promise<Started> {
       cancel();
     },
   );
-  await openAdmin(context, { core, transport, l1: follower }, health, () => [
+  await openAdmin(context, { core, transport, l1: follower, versions }, health, () => [
     ...health.warnings(),
     ...gateway.warnings(),
   ]);
   registerNodeMetrics(context.registry, { core, l1: follower, health, clock, storeBytes: sizeOfStores(context) });
+  registerUpgradeMetrics(context.registry, { upgrades, versions });
   // A gateway that never starts must not hold up a restart.
   const api = await Promise.race([gateway.start(), aborted(context.restarting)]);
   hasStarted = api !== undefined;

@@ -3,6 +3,7 @@ import type { Registry } from "@prometheus-io/client";
 import type { Clock } from "../../base/runtime/clock.ts";
 import { Notifier } from "../../base/runtime/notifier.ts";
 import type { Health, NodeStatus } from "../../protocol/api/health.ts";
+import type { Versions } from "../../protocol/api/upgradeViews.ts";
 import * as Header from "../../protocol/Header.ts";
 import type { Height } from "../../protocol/scalars.ts";
 import type { Core } from "../core/core.ts";
@@ -20,6 +21,7 @@ export function createNodeLink(
   clock: Clock,
   registry: Registry,
   health: (status: NodeStatus) => Health,
+  versions: () => Versions,
 ): NodeLink & { close(): void } {
   let recent: readonly FinalBlocks[] = [];
   const nextBlock = new Notifier();
@@ -45,11 +47,20 @@ export function createNodeLink(
       }
       const [entries, resume] = await Promise.all([core.evidence(evidence, EVIDENCE_MAX), core.resume()]);
       const status = core.status();
-      return { ...found, evidence: entries, status, health: health(status), resume };
+      return {
+        ...found,
+        evidence: entries,
+        status,
+        health: health(status),
+        resume,
+        upgrades: core.upgrades(),
+        versions: versions(),
+      };
     },
     submit: (transaction, sender) => core.submit(transaction, sender),
     committee: (id) => core.committee(id),
     restorePayload: (height) => core.restorePayload(height),
+    recordProof: (height) => core.recordProof(height),
     metrics: () => registry.metrics(),
     close,
   };

@@ -8,6 +8,7 @@ import { createNodeLink } from "../../../src/node/supervisor/nodeLink.ts";
 import * as Header from "../../../src/protocol/Header.ts";
 import { CommitteeId, Epoch, Height } from "../../../src/protocol/scalars.ts";
 import { manualClock } from "../../support/manualClock.ts";
+import { VERSIONS } from "../../support/upgradeStatus.ts";
 import { isolatedCore, stopAll } from "../engine/support/isolatedCore.ts";
 import { chainOf, finalize } from "../engine/support/signedChain.ts";
 
@@ -22,7 +23,13 @@ it("RESUME-7: the gateway gets recent blocks from memory, but none that a resume
   };
   const { core, hear, wait } = await isolatedCore(3, { l1: { resumes: () => resumes, onChange } });
   const clock = manualClock();
-  const link = createNodeLink(core, clock, new Registry(), () => ({ duty: "member", isVoting: true, problems: [] }));
+  const link = createNodeLink(
+    core,
+    clock,
+    new Registry(),
+    () => ({ duty: "member", isVoting: true, problems: [] }),
+    () => VERSIONS,
+  );
   const headers = chainOf(3);
   for (const header of headers) await hear({ type: "certificate", certificate: finalize(header, [0, 1, 2]), header });
   expect(await link.poll(Height(2n), 0)).toMatchObject({ blocks: [{ header: headers[1] }] });
