@@ -10,6 +10,7 @@ import type { FinalizedHeader } from "../protocol/lightclient/finalizedHeader.ts
 import type { CommitteeId, Epoch, Height, NamespaceId } from "../protocol/scalars.ts";
 import type { OpenStream } from "./blocks/blockWaiter.ts";
 import type { FollowNamespaceOptions, FollowOptions } from "./blocks/follow.ts";
+import type { NetworkRules } from "./blocks/rules.ts";
 import type { NamespaceContent, VerifiedBlock } from "./blocks/verifiedBlock.ts";
 import type { CallOptions } from "./deadline.ts";
 import type { CheckpointSource } from "./l1/checkpointSource.ts";
@@ -175,6 +176,12 @@ export interface LenientClient extends Client {
   handovers(query: Like<HandoverQuery>, options?: CallOptions): Promise<HandoverPage>;
   committee(id: IntegerLike, options?: CallOptions): Promise<Committee.Committee | undefined>;
   evidence(from: IntegerLike, options?: CallOptions): Promise<EvidencePage>;
+  /**
+   * The rules in force and the pending ones, verified from the latest handover that an endpoint has. Limits can grow with every
+   * epoch, so ask again instead of keeping them. Undefined if the endpoints run the first release, which cannot prove any
+   * rules. The default timeout is 60 seconds.
+   */
+  rules(options?: CallOptions): Promise<NetworkRules | undefined>;
 }
 
 export interface ClientOptions extends LeaseOptions {

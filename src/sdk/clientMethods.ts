@@ -6,8 +6,9 @@ import { Height, type NamespaceId } from "../protocol/scalars.ts";
 import * as ChainData from "./arguments/chainData.ts";
 import * as Options from "./arguments/options.ts";
 import { committeeId, epoch, hash, namespaceId, timestampMs } from "./arguments/values.ts";
-import { followBlocks, followNamespace, type Follower } from "./blocks/follow.ts";
+import { followBlocks, followNamespace } from "./blocks/follow.ts";
 import { heightAt } from "./blocks/heightAt.ts";
+import { readRules, type RulesReader } from "./blocks/rules.ts";
 import type { ClientLimits, LenientClient } from "./client.ts";
 import { withDeadline, type CallOptions } from "./deadline.ts";
 import type { CheckpointSource } from "./l1/checkpointSource.ts";
@@ -28,7 +29,7 @@ interface Data {
   readonly data: Uint8Array;
 }
 
-export interface Parts extends Follower, Submitter {
+export interface Parts extends RulesReader, Submitter {
   readonly limits: ClientLimits;
   readonly useLease: UseLease;
   /** The innocent causes to rule out before a node is accused. */
@@ -191,6 +192,8 @@ export function clientMethods(parts: Parts): LenientClient {
         L1Proof.proveNamespace(transport, content, source, signal),
       );
     },
+    rules: async (options) =>
+      verified("the rules", limited(optionsOf(options), finalityTimeoutMs), (signal) => readRules(parts, signal)),
     status: async (options) => read(Endpoints.status(), options),
     namespace: async (namespace, options) => {
       const { first, latest } = await read(Endpoints.extent(namespaceId(namespace, "namespace")), options);

@@ -27,12 +27,15 @@ export async function createClient(given: ClientOptions): Promise<LenientClient>
   const transportTo = (urls: readonly string[]): Transport =>
     createTransport({ ...limits, endpoints: urls, clock, fetch: options.fetch ?? globalFetch });
   const transport = transportTo(endpoints);
+  const domain = { chainId: network.l1ChainId, stakeTable: network.stakeTable, salt: network.genesisHash };
+  const committees = cachedCommittees(options.committees, clock, limits.trustAgeMs);
+  const bls = options.bls ?? (await import("../base/crypto/blsNoble.ts")).nobleBls;
   const trust = createTrust({
-    domain: { chainId: network.l1ChainId, stakeTable: network.stakeTable, salt: network.genesisHash },
+    domain,
     epochLength: network.epochLength,
-    committees: cachedCommittees(options.committees, clock, limits.trustAgeMs),
+    committees,
     ask: committeeRequests(transport),
-    bls: options.bls ?? (await import("../base/crypto/blsNoble.ts")).nobleBls,
+    bls,
     nowMs: () => clock.wallMs(),
   });
   const openStream = options.openStream === null ? undefined : (options.openStream ?? globalStream());
@@ -42,6 +45,9 @@ export async function createClient(given: ClientOptions): Promise<LenientClient>
     ...limits,
     transport,
     trust,
+    domain,
+    committees,
+    bls,
     openWaiter,
     clock,
     limits,

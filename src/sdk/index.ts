@@ -3,6 +3,8 @@ export { createClient, ENDPOINTS_MAX } from "./createClient.ts";
 export { defaultClientLimits } from "./client.ts";
 export type { Client, ClientLimits, ClientOptions, LenientClient, Network } from "./client.ts";
 export type { FollowNamespaceOptions, FollowOptions } from "./blocks/follow.ts";
+export type { NetworkRules } from "./blocks/rules.ts";
+export type { Rules } from "../protocol/Rules.ts";
 export type { NamespaceContent, NamespaceTransaction, VerifiedBlock } from "./blocks/verifiedBlock.ts";
 export type { Queued, Submission } from "./transactions/submit.ts";
 export type { Lasting, LastingNamespaceProof, LastingProof, WaitForProofOptions } from "./l1/lastingProof.ts";

@@ -10,7 +10,7 @@ import { expectPresent } from "../../src/base/runtime/assert.ts";
 import { readMarketMakerConfig } from "../../src/marketMaker/config.ts";
 import { runMarketMaker } from "../../src/marketMaker/run.ts";
 import { LOSS_FILE } from "../../src/marketMaker/swapStore.ts";
-import type { Client } from "../../src/sdk/client.ts";
+import type { LenientClient } from "../../src/sdk/client.ts";
 import { clientFromNetworkFile } from "../../src/sdk/networkFile.ts";
 import { addressOf } from "../../src/sdk/swaps/contract.ts";
 import { parseSwap } from "../../src/sdk/swaps/quote.ts";
@@ -47,7 +47,7 @@ it(
     const balances = new Map([MAKER, account].map((each) => [each, WEALTH]));
     const [north, south] = [new ModelChain(1n, crema, MAKER, balances), new ModelChain(2n, crema, MAKER, balances)];
     let isDown = false;
-    vi.mocked(clientFromNetworkFile).mockResolvedValue(clientOf(crema) as Client);
+    vi.mocked(clientFromNetworkFile).mockResolvedValue(clientOf(crema) as LenientClient);
     vi.mocked(createRpc).mockImplementation(({ url }) => {
       const rpc = rpcOf(url.includes("north") ? north : south);
       const call: typeof rpc.call = async (method, params) => {

@@ -4,6 +4,7 @@ import type { Hash } from "../../base/crypto/hash.ts";
 import { urlBelow } from "../../base/http/httpAddress.ts";
 import type { FinalizationQuery } from "../../protocol/api/history.ts";
 import { formatLeaseUse } from "../../protocol/api/scalars.ts";
+import * as UpgradeViews from "../../protocol/api/upgradeViews.ts";
 import * as Views from "../../protocol/api/views.ts";
 import * as Wire from "../../protocol/api/wire.ts";
 import type { CommitteeId, Epoch, Height, NamespaceId } from "../../protocol/scalars.ts";
@@ -85,6 +86,10 @@ export const historyProof = (height: Height, size: Height) =>
   get(`/v1/history/${size.toString()}/${height.toString()}`, Wire.historyProof);
 
 export const status = () => get("/v1/status", Views.status);
+
+export const cluster = () => get("/v1/cluster", UpgradeViews.cluster);
+
+export const rules = () => get("/v1/rules", UpgradeViews.upgradeStatus);
 
 export const committee = (id: CommitteeId) => get(`/v1/committees/${id.toString()}`, Wire.committee);
 

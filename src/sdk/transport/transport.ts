@@ -69,6 +69,7 @@ const ENDPOINT_SPECIFIC: readonly ProblemCode[] = [
   "rate-limited",
   "too-many-subscribers",
   "pruned",
+  "unknown-route",
   "unknown-block",
   "unknown-transaction",
   "unknown-finalization",

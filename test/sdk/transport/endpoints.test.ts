@@ -26,6 +26,8 @@ const questions = [
   Endpoints.block(height),
   Endpoints.historyProof(height, Height(2n)),
   Endpoints.status(),
+  Endpoints.cluster(),
+  Endpoints.rules(),
   Endpoints.committee(CommitteeId(1n)),
   Endpoints.handover(Epoch(1n)),
   Endpoints.handovers({ after: Epoch(0n), limit: 5 }),
