@@ -3,16 +3,19 @@ import type * as z from "zod";
 import { toJson } from "../../src/base/codec/json.ts";
 import { toHash, type Hash } from "../../src/base/crypto/hash.ts";
 import { sleep } from "../../src/base/runtime/clock.ts";
+import { ruleChanges } from "../../src/protocol/api/ruleChanges.ts";
 import * as Views from "../../src/protocol/api/views.ts";
 import * as Wire from "../../src/protocol/api/wire.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import * as HandoverIndex from "../../src/protocol/HandoverIndex.ts";
+import * as HandoverRecord from "../../src/protocol/HandoverRecord.ts";
 import { CommitteeId, Height, NamespaceId } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
 import { followBlocks } from "../../src/sdk/blocks/follow.ts";
 import { NotCheckpointedError, ProblemError } from "../../src/sdk/errors.ts";
 import { lightClientCheckpoints } from "../../src/sdk/l1/l1Checkpoints.ts";
 import * as L1Proof from "../../src/sdk/l1/l1Proof.ts";
+import { unless } from "../../src/sdk/transactions/confirmation.ts";
 import * as Endpoints from "../../src/sdk/transport/endpoints.ts";
 import { leaseReader } from "./leases.ts";
 import { proveBlock, proveTransaction, seatsOf, type Proof, type Seat, type TransactionProof } from "./proof.ts";
@@ -64,6 +67,14 @@ export function explorer(session: Session) {
 
     participation: () =>
       verifier.ask({ request: { method: "GET", path: "/v1/participation" }, schema: Views.participation }),
+
+    /** The rules that are about to take effect, unverified. Null if there are none, or if the node runs the first release. */
+    pendingRules: async () => {
+      const status = await unless(["unknown-route"], verifier.ask(Endpoints.rules()));
+      if (status?.pending === undefined) return null;
+      const { rules } = status.pending;
+      return { number: rules.number, notBeforeMs: rules.notBeforeMs, changes: ruleChanges(status.rules, rules) };
+    },
 
     /** Starts verifying every block from the given height. */
     follow: (from: bigint): void => {
@@ -172,9 +183,9 @@ async function summaries({ verifier }: Session, from: bigint): Promise<readonly 
   const query = { from: from.toString(), limit: String(RECENT_BLOCKS) };
   const request = { method: "GET", path: "/v1/summaries", query } as const;
   const page = await verifier.ask({ request, schema: Views.summaryPage });
-  // The handover index for L1 has its own namespace, which is not a rollup.
+  // A handover's index and its record have namespaces of their own, which are not rollups.
   const isRollup = ({ namespace }: { readonly namespace: NamespaceId }): boolean =>
-    namespace !== HandoverIndex.NAMESPACE;
+    namespace !== HandoverIndex.NAMESPACE && namespace !== HandoverRecord.NAMESPACE;
   return page.summaries.map(({ namespaces, ...summary }) => ({
     ...summary,
     ...(namespaces !== undefined && { namespaces: namespaces.filter(isRollup) }),

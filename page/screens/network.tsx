@@ -8,6 +8,7 @@ import { countIn, timeOf, useBlockFeed, type BlockFeed } from "../blockFeed.ts";
 import { EmptyState, Facts, Icon, Section } from "../parts/basics.tsx";
 import { BlocksTable } from "../parts/blocksTable.tsx";
 import { Lanes } from "../parts/lanes.tsx";
+import { PendingRules } from "../parts/pendingRules.tsx";
 import { SeatBar, votingPower } from "../parts/seatBar.tsx";
 import { useQuery, useNow } from "../store.ts";
 
@@ -30,6 +31,7 @@ export function NetworkScreen(): JSX.Element {
       <h1 class="sr">Network</h1>
       <Headline feed={feed} block={block} posted={posted} isPaused={isPaused} />
       <Proven feed={feed} />
+      <PendingRules isPaused={isPaused} />
       <section class="sec">
         <header>
           <h2>Live blocks by rollup</h2>
