@@ -12,6 +12,7 @@ import { addOpSigner } from "./commands/opSigner.ts";
 import { addDeploy, addDev, addRelayer, addVersion } from "./commands/programs.ts";
 import { addFollow, addProve, addSubmit } from "./commands/shell.ts";
 import { addCommittee, addStake } from "./commands/stake.ts";
+import { addUpgrade } from "./commands/upgrade.ts";
 import { addRegister, addSeat, addValidator } from "./commands/validator.ts";
 import { addExamples } from "./examples.ts";
 
@@ -32,6 +33,7 @@ export function createProgram(): Command {
       addRun,
       addKeys,
       addSigner,
+      addUpgrade,
       addResume,
       addL1Snapshot,
     ],

@@ -32,6 +32,11 @@ export function addSigner(program: Command): void {
     .requiredOption("--block <hash>", "hash of the last block to keep")
     .requiredOption("--committee <id>", "the committee that certifies it")
     .action(lazy(async () => (await import("../node/signer.ts")).permitResume));
+  addJsonOption(signer.command("allow-upgrade"))
+    .description("allow the signer to sign new rules; then run `crema upgrade sign` on the active node")
+    .argument("<file>", "the rules")
+    .requiredOption("--key-dir <directory>", "key directory of the signer")
+    .action(lazy(async () => (await import("../node/signer.ts")).permitUpgrade));
 }
 
 /** `crema resume`: lets an operator vote to continue an expired or frozen chain. */
