@@ -338,7 +338,7 @@ groups:
           runbook_url: http://127.0.0.1:8080/runbook/CremaRulesUnsupported
       - alert: CremaStoreGrowing
         expr: >-
-          deriv(crema_store_bytes{part="chain"}[6h]) * 86400 > 5e10
+          sum by (instance) (deriv(crema_store_bytes[6h])) * 86400 > 5e10
         for: 30m
         labels:
           severity: warning

@@ -313,7 +313,7 @@ function validator(clock: ManualClock, now: () => Situation) {
       problems: now().problems.map((code) => ({ code, message: "", remedy: "", isLasting: false })),
     }),
     clock,
-    storeBytes: () => Promise.resolve({ chain: seen.bytes }),
+    storeBytes: () => Promise.resolve({ payloads: seen.bytes }),
   });
   const sign: Network["sign"] = (wanted) => {
     outcome = wanted;
