@@ -1,10 +1,10 @@
 import * as z from "zod";
 
 import { print, printNotice } from "../../base/program/terminal.ts";
-import { systemClock } from "../../base/runtime/clock.ts";
+import { sleep, systemClock } from "../../base/runtime/clock.ts";
 import { ConfigError } from "../../base/runtime/configError.ts";
 import { requestUpgrades, requestUpgradeSignature } from "../../node/admin/adminClient.ts";
-import { AdminError, type UpgradeReport } from "../../node/admin/adminMessages.ts";
+import { AdminError, type UpgradeReport, type UpgradeRequest } from "../../node/admin/adminMessages.ts";
 import { ruleChanges } from "../../protocol/api/ruleChanges.ts";
 import type { UpgradeRefusal } from "../../protocol/api/upgrades.ts";
 import * as UpgradeViews from "../../protocol/api/upgradeViews.ts";
@@ -17,6 +17,8 @@ import { readRoute } from "./status.ts";
 
 const DAY_MS = 86_400_000;
 const MINUTE_MS = 60_000;
+/** After each handover, a healthy node needs a moment to read the rules again. */
+const HANDOVER_MS = 1_000;
 
 interface NodeOptions extends ReportOptions {
   readonly dataDir?: string;
@@ -67,13 +69,13 @@ export async function signRules(
   const inForce = (await requestUpgrades(dataDir)).status.rules;
   printNotice(`\nRules ${rules.number}, to replace rules ${inForce.number}\n\n${describeRules(rules, inForce)}\n`);
   const value = { number: rules.number, rulesHash: Rules.hash(rules), changes: ruleChanges(inForce, rules) };
-  requireConsent(await requestUpgradeSignature(dataDir, { rules, isDryRun: true }), file);
+  await askToSign(dataDir, { rules, isDryRun: true }, file);
   if (options.dryRun === true) {
     report(options, { text: "the rules are valid; nothing was signed", value: { ...value, isSigned: false } });
     return;
   }
   if (options.yes !== true) await confirm(`sign rules ${rules.number}`);
-  requireConsent(await requestUpgradeSignature(dataDir, { rules, isDryRun: false }), file);
+  await askToSign(dataDir, { rules, isDryRun: false }, file);
   const { signed, totalWeight, threshold } = (await requestUpgrades(dataDir)).status;
   const weight = signed.find((each) => Rules.hash(each.rules) === value.rulesHash)?.weight ?? 0n;
   const next = weight >= threshold ? "That is enough, so a handover can adopt them" : "They need five sixths";
@@ -112,7 +114,12 @@ const details = z.object({
   versionMax: z.int().default(0),
 });
 
-function requireConsent(refused: unknown, file: string): void {
+async function askToSign(dataDir: string, request: UpgradeRequest, file: string): Promise<void> {
+  let refused = await requestUpgradeSignature(dataDir, request);
+  if (refused?.["code"] === "rules-unknown") {
+    await sleep(systemClock, HANDOVER_MS);
+    refused = await requestUpgradeSignature(dataDir, request);
+  }
   if (refused === null) return;
   const { code, refusal, problems, version, versionMax } = details.parse(refused);
   if (code === "invalid-rules") throw new ConfigError(problems.map((problem) => `${file}: ${problem}`));
