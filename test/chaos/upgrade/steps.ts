@@ -100,6 +100,7 @@ export async function startNewcomer(stage: Stage): Promise<string> {
     addressBook: layout.addressBook,
     l1Urls: sdk.readNetworkFile(layout.networkFile).l1Url,
     gateways: validators.map(({ apiUrl }) => apiUrl).join(","),
+    l1PollMs: 300,
     apiHost: "127.0.0.1",
     apiPort,
   });
