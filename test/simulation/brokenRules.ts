@@ -180,7 +180,9 @@ export const BROKEN_RULES: Readonly<Record<string, BrokenRule>> = {
   },
   "UPGRADE-6": {
     why: "a record is believed without proof that version 1 has ended",
-    edits: [edit(STANDING, "const isRequired = Rules.hasRecords((earlier ?? unchanged).rules);", "const isRequired = true;")],
+    edits: [
+      edit(STANDING, "const isRequired = Rules.hasRecords((earlier ?? unchanged).rules);", "const isRequired = true;"),
+    ],
   },
   "UPGRADE-8": {
     why: "a node that restarts does not believe the last record",

@@ -18,7 +18,8 @@ const NEW_TABLES = [Keys.recordProof(ZERO_HASH)[0], Keys.upgradeSignatures[0]];
 export function releasedBls(bls: Bls, upgrades: ReadonlySet<string>): Bls {
   return {
     ...bls,
-    verifyAggregate: (keys, digest, signature) => !upgrades.has(toHex(digest)) && bls.verifyAggregate(keys, digest, signature),
+    verifyAggregate: (keys, digest, signature) =>
+      !upgrades.has(toHex(digest)) && bls.verifyAggregate(keys, digest, signature),
   };
 }
 

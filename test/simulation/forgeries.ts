@@ -104,7 +104,9 @@ export class Forgeries {
     const committee = l1.committees.find(({ id }) => id === proposal.header.committee);
     const { secretKey } = machine.options;
     if (!decoded.ok || committee === undefined || secretKey === undefined) return undefined;
-    const all = decoded.payload.flatMap(({ namespace, envelopes }) => envelopes.map((envelope) => ({ namespace, envelope })));
+    const all = decoded.payload.flatMap(({ namespace, envelopes }) =>
+      envelopes.map((envelope) => ({ namespace, envelope })),
+    );
     const isRecord = ({ namespace }: Transaction.Transaction): boolean => namespace === HandoverRecord.NAMESPACE;
     const changed = this.#change(all.filter(isRecord), committee, proposal.leader);
     const payload = Payload.fromTransactions([...changed, ...all.filter((each) => !isRecord(each))]);
@@ -119,7 +121,11 @@ export class Forgeries {
     return { proposal: { ...proposal, header, signature }, dispersal, peers };
   }
 
-  #change(own: readonly Transaction.Transaction[], committee: Committee.Committee, seat: number): Transaction.Transaction[] {
+  #change(
+    own: readonly Transaction.Transaction[],
+    committee: Committee.Committee,
+    seat: number,
+  ): Transaction.Transaction[] {
     const [first, second] = own;
     const record = first && HandoverRecord.open(first.envelope);
     const attendance = second && HandoverRecord.openAttendance(second.envelope);
@@ -127,7 +133,9 @@ export class Forgeries {
     if (first === undefined || second === undefined || record?.kind !== "record" || attendance === undefined) {
       return [forged, ...own];
     }
-    const flattering = attendance.map((totals, index) => (index === seat ? totals : { ...totals, led: totals.led + 1 }));
+    const flattering = attendance.map((totals, index) =>
+      index === seat ? totals : { ...totals, led: totals.led + 1 },
+    );
     const changes = [
       [],
       [first, second, second],

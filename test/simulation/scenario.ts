@@ -27,6 +27,8 @@ const FORKED_SHARE = 0.08;
 const PAUSES_MS = [400, 800, 2_000];
 /** The share of runs that start at version 2. */
 const VERSION_2_SHARE = 0.25;
+/** The share of runs with epochs of a few blocks. A run has about 30 blocks, and rules change only at a handover. */
+const SHORT_EPOCH_SHARE = 0.6;
 /**
  * The share of runs whose Δ is below the normal message delay, so views succeed only once timeouts have grown (VIEW-3).
  */
@@ -66,6 +68,7 @@ export async function runScenario(seed: bigint, options: ScenarioOptions = {}): 
   const inlineTotalBytesMax = chance.fraction() < 0.5 ? 0 : 2_048;
   const lags = validators.map(() => chance.fraction() * 3_000);
   const skews = validators.map(() => Math.round((chance.fraction() - 0.5) * 300));
+  const [longEpoch, shape] = [6 + below(chance, 20), dice.random("shape")];
   const world = new World({
     seed,
     validators,
@@ -73,9 +76,9 @@ export async function runScenario(seed: bigint, options: ScenarioOptions = {}): 
     followers,
     config: quickConfig({
       inlineTotalBytesMax,
-      epochLength: 6 + below(chance, 20),
+      epochLength: shape.fraction() < SHORT_EPOCH_SHARE ? 3 + below(shape, 4) : longEpoch,
       ...(isHasty ? LOW_DELTA : {}),
-      ...(dice.random("version").fraction() < VERSION_2_SHARE && { protocolVersion: 2 }),
+      ...(shape.fraction() < VERSION_2_SHARE && { protocolVersion: 2 }),
     }),
     l1LagMs: (machine) => lags[machine] ?? 0,
     skewMs: (machine) => skews[machine] ?? 0,

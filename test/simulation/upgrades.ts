@@ -31,8 +31,10 @@ const BLOCKED_SHARE = 0.12;
 /** The share of changes of a node's rules after which it loses power. */
 const CRASH_SHARE = 0.12;
 /** How often an operator tries to sign, and how many times. */
-const RETRY_MS = 700;
-const TRIES = 12;
+const RETRY_MS = 500;
+const TRIES = 20;
+/** Signing again sends the signature again, sooner than the node would. */
+const SIGNINGS = 3;
 
 /**
  * Simulates operators, who replace their software one by one and then sign new rules. Some stay behind, some lose power just as
@@ -62,8 +64,11 @@ export class Upgrades {
     this.#install(agreed.at(-1)?.rules.version ?? Rules.VERSION_MAX);
     for (const { rules, atMs } of agreed) {
       world.upgradeDigests.add(toHex(Upgrade.digest(Upgrade.of(rules), world.domain)));
+      count(counts, "signedUpgrades");
       for (const index of world.options.validators.keys()) {
-        world.scheduler.at(atMs + this.#random.fraction() * RETRY_MS, () => this.#sign(index, rules, TRIES));
+        world.scheduler.at(atMs + this.#random.fraction() * RETRY_MS, () =>
+          this.#sign(index, rules, { tries: TRIES, signings: SIGNINGS }),
+        );
       }
     }
   }
@@ -207,22 +212,20 @@ export class Upgrades {
     });
   }
 
-  /** An operator tries until its node has signed. A dishonest one sends its signature itself. */
-  #sign(index: number, rules: Rules.Rules, tries: number): void {
+  /** An operator tries until its node has signed. A dishonest one sends its signature itself, each time. */
+  #sign(index: number, rules: Rules.Rules, left: { tries: number; signings: number }): void {
     const { machines, scheduler, bls, domain } = this.#world;
     const machine = machines[index];
     const secretKey = machine?.options.secretKey;
-    if (machine === undefined || secretKey === undefined || tries === 0) return;
-    const attempt = { isDone: false };
-    scheduler.after(RETRY_MS, () => this.#sign(index, rules, attempt.isDone ? 0 : tries - 1));
+    if (machine === undefined || secretKey === undefined || left.tries-- === 0 || left.signings <= 0) return;
+    scheduler.after(RETRY_MS, () => this.#sign(index, rules, left));
     if (!machine.isUp) return;
     if (this.#plan.honest.includes(index)) {
-      void machine.engine?.core.signUpgrade(rules).then((refusal) => (attempt.isDone = refusal === undefined));
+      void machine.engine?.core.signUpgrade(rules).then((refusal) => (left.signings -= refusal === undefined ? 1 : 0));
       return;
     }
     const signature = bls.sign(secretKey, Upgrade.digest(Upgrade.of(rules), domain));
     const bytes = encode({ type: "upgrades", signatures: [{ rules, key: bls.publicKey(secretKey), signature }] });
     for (const { id } of machine.transport?.peers() ?? []) machine.transport?.send(id, bytes, "bulk");
-    attempt.isDone = tries <= TRIES - 3;
   }
 }

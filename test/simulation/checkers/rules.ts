@@ -23,7 +23,11 @@ const RECORD = INDEX - 1n;
  * Rules: all honest nodes apply the same rules above each block, and those are the ones that the specification derives. Every
  * final block keeps to them, and no node votes under a version that it cannot run.
  */
-export async function checkRules(world: World, engine: ReadableNode, honest: ReadonlySet<number>): Promise<Violation[]> {
+export async function checkRules(
+  world: World,
+  engine: ReadableNode,
+  honest: ReadonlySet<number>,
+): Promise<Violation[]> {
   const details: string[] = [];
   const replay = new Replay(world, (detail) => details.push(detail));
   const above = new Map<string, string>();
@@ -40,7 +44,8 @@ export async function checkRules(world: World, engine: ReadableNode, honest: Rea
     const expected = above.get(block) ?? rules;
     above.set(block, expected);
     if (rules !== expected) details.push(`machine ${String(machine)} applies ${rules} above ${block}, not ${expected}`);
-    if (hasVoted && version > versionMax) details.push(`machine ${String(machine)} votes under version ${String(version)}`);
+    if (hasVoted && version > versionMax)
+      details.push(`machine ${String(machine)} votes under version ${String(version)}`);
   }
   return [...new Set(details)].map((detail) => ({ property: "rules", detail }));
 }
@@ -63,7 +68,8 @@ class Replay {
 
   add(header: Header, payload: Payload, bytes: number): void {
     const wrong = (what: string): void => this.#wrong(`height ${String(header.height)}: ${what}`);
-    const inside = (id: bigint): readonly Uint8Array[] => payload.find(({ namespace }) => namespace === id)?.envelopes ?? [];
+    const inside = (id: bigint): readonly Uint8Array[] =>
+      payload.find(({ namespace }) => namespace === id)?.envelopes ?? [];
     const { limits, version } = this.rules;
     const envelopes = payload.flatMap((row) => row.envelopes);
     const isLong = envelopes.some(({ length }) => length > limits.transactionBytesMax);
@@ -90,7 +96,8 @@ class Replay {
 
   #record(header: Header, [envelope, totals, ...others]: readonly Uint8Array[], wrong: (what: string) => void): void {
     const expected = `0002${this.#totals.map((each) => each.toString(16).padStart(8, "0")).join("")}`;
-    if (totals === undefined || others.length > 0 || Buffer.from(totals).toString("hex") !== expected) wrong("attendance");
+    if (totals === undefined || others.length > 0 || Buffer.from(totals).toString("hex") !== expected)
+      wrong("attendance");
     const record = envelope && open(envelope);
     if (record?.kind !== "record" || hash(record.rules) !== hash(this.rules) || record.since !== this.#since) {
       wrong("the record does not repeat the rules");
@@ -101,7 +108,8 @@ class Replay {
     if (nameOf(pending) === nameOf(before)) return;
     const isLater = pending !== undefined && pending.rules.number > (before ?? this).rules.number;
     const isAgain = pending !== undefined && before !== undefined && hash(pending.rules) === hash(before.rules);
-    if (!(isLater || isAgain) || !this.#isAdoptable(pending, header)) wrong("the pending rules changed without a certificate");
+    if (!(isLater || isAgain) || !this.#isAdoptable(pending, header))
+      wrong("the pending rules changed without a certificate");
   }
 
   #isAdoptable(certified: CertifiedUpgrade, header: Header): boolean {
@@ -120,7 +128,9 @@ class Replay {
   }
 
   #signers({ committee, absent }: CertifiedUpgrade): Committee["members"] {
-    return this.#committee(committee).members.filter((_, index) => (((absent[index >> 3] ?? 0) >> (index % 8)) & 1) === 0);
+    return this.#committee(committee).members.filter(
+      (_, index) => (((absent[index >> 3] ?? 0) >> (index % 8)) & 1) === 0,
+    );
   }
 
   #holdFiveSixths(certified: CertifiedUpgrade, id: bigint): boolean {
