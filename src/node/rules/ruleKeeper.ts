@@ -126,7 +126,8 @@ export class RuleKeeper {
     // A node that is catching up has usually moved on after the pause, and then needs nothing from its peers.
     await sleep(clock, RETRY_MS, signal);
     if (!isNeeded() || (await proofs.fetch(handover, signal))) return;
-    if (isNeeded()) logger.warn("this node cannot vote, because nobody has sent the last handover's record", { height });
+    if (isNeeded())
+      logger.warn("this node cannot vote, because nobody has sent the last handover's record", { height });
   }
 
   #lastHandover(): Height {

@@ -233,6 +233,22 @@ describe("PayloadKeeper", () => {
     expect(keeper.takeShards(block, 0, set)).toBeUndefined();
   });
 
+  it("UPGRADE-9: refuses a payload above the limit of the epoch, whole or in shards", async () => {
+    const { keeper } = await openPayloads();
+    const outcomes = [0, 1].map((excess) => {
+      const long = new Uint8Array(config.limits.payloadBytesMax + excess);
+      const dispersed = disperse(long, own.layout);
+      const proposed = { ...header, payload: dispersed.commitment };
+      keeper.learn(proposed, View(4n));
+      const fault = keeper.takeShards(Header.hash(proposed), 0, shardsFor(dispersed, 0));
+      return [fault?.code, keeper.takeWhole(Header.hash(proposed), long, false)];
+    });
+    expect(outcomes).toEqual([
+      [undefined, true],
+      ["payload-too-large", false],
+    ]);
+  });
+
   it("DA-9: limits early shard sets per member, and each set to the member's share", async () => {
     const { keeper, certified } = await openPayloads();
     const set = shardsFor(dispersal, 0);

@@ -5,7 +5,9 @@ import type { SubmitOutcome } from "../../../src/protocol/api/submission.ts";
 import * as Genesis from "../../../src/protocol/Genesis.ts";
 import { CommitteeId, Epoch, Height, NamespaceId, View } from "../../../src/protocol/scalars.ts";
 import * as Vote from "../../../src/protocol/Vote.ts";
+import { adoption, certified, handover, rulesWith } from "../../protocol/upgrades/handovers.ts";
 import { quickConfig } from "../../simulation/world.ts";
+import { RULES } from "../../vectors/upgrades.ts";
 
 const config = quickConfig();
 export const { limits } = config;
@@ -30,6 +32,7 @@ const QUESTIONS: readonly Question[] = [
   { kind: "payloads", blocks: [block] },
   { kind: "view", epoch, view },
   { kind: "submit", transaction },
+  { kind: "record", block },
 ];
 
 const OUTCOMES: readonly SubmitOutcome[] = [
@@ -48,6 +51,8 @@ const ANSWERS: readonly Answer[] = [
   { kind: "payloads", payloads: [{ block, payload: Uint8Array.of(1, 2) }], missing: [block] },
   { kind: "view", certificates: [certificate], proposal, header },
   { kind: "view", certificates: [] },
+  { kind: "record", proof: handover(1n, 0, []).proof },
+  { kind: "record", proof: handover(1n, 0, [adoption(certified(rulesWith()))]).proof },
   ...OUTCOMES.map((outcome): Answer => ({ kind: "submitted", outcome })),
 ];
 
@@ -62,6 +67,7 @@ export const MESSAGES: readonly Message[] = [
   { type: "certificate", certificate, header },
   { type: "transactions", transactions: [transaction] },
   { type: "resumes", votes: [{ resume: { epoch, block, committee: CommitteeId(2n) }, signer: 1, signature }] },
+  { type: "upgrades", signatures: [{ rules: RULES, key: new Uint8Array(96), signature }] },
   ...QUESTIONS.map((question): Message => ({ type: "question", question })),
   ...ANSWERS.map((answer): Message => ({ type: "answer", number: 7, answer })),
 ];

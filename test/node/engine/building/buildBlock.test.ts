@@ -4,6 +4,9 @@ import { keccakHash } from "../../../../src/base/crypto/hash.ts";
 import { chooseTransactions, l1Fields } from "../../../../src/node/engine/building/buildBlock.ts";
 import { add, createMempool } from "../../../../src/node/mempool/mempool.ts";
 import * as Genesis from "../../../../src/protocol/Genesis.ts";
+import * as HandoverIndex from "../../../../src/protocol/HandoverIndex.ts";
+import * as HandoverRecord from "../../../../src/protocol/HandoverRecord.ts";
+import * as Payload from "../../../../src/protocol/Payload.ts";
 import type { Header } from "../../../../src/protocol/Header.ts";
 import { Height, NamespaceId } from "../../../../src/protocol/scalars.ts";
 import * as Transaction from "../../../../src/protocol/Transaction.ts";
@@ -48,6 +51,34 @@ describe("chooseTransactions", () => {
   it("GOSSIP-3: selects nothing if an ancestor's transactions are unknown", () => {
     expect(chooseTransactions(ports, budget, undefined)).toEqual([]);
     expect(chooseTransactions(ports, budget, new Set())).toEqual([hashed]);
+  });
+
+  it.each([
+    ["transactions", 500, () => 7, 1],
+    ["namespaces", 500, (at: number) => at + 1, 1],
+    ["bytes", 200, () => 7, 400],
+  ])("UPGRADE-10: a handover that is full of %s still has room for its record", (_what, count, namespaceOf, bytes) => {
+    const full = createMempool();
+    for (let at = 0; at < count; at++) {
+      const each = Transaction.plain(
+        NamespaceId(BigInt(namespaceOf(at))),
+        Uint8Array.of(at >> 8, at, ...new Uint8Array(bytes)),
+      );
+      add(full, { ...each, hash: Transaction.hash(each) }, "users", 0);
+    }
+    const recorded = [3_000, 800].map((length) => Transaction.plain(HandoverRecord.NAMESPACE, new Uint8Array(length)));
+    const fitsBeside = (reserved: readonly Transaction.Transaction[]): boolean => {
+      const chosen = chooseTransactions(
+        { config, mempool: full },
+        { ...budget, bytes: Infinity },
+        new Set(),
+        undefined,
+        reserved,
+      );
+      const all = [...recorded, ...chosen, HandoverIndex.transaction(1, new Uint8Array(32))];
+      return Payload.decode(Payload.encode(Payload.fromTransactions(all)), config.limits).ok;
+    };
+    expect([fitsBeside(recorded), fitsBeside([])]).toEqual([true, false]);
   });
 
   it("GOSSIP-3: skips transactions that are in an ancestor", () => {
