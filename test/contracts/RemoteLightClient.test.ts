@@ -343,7 +343,7 @@ describe("RemoteLightClient", () => {
 describe("RemoteLightClient: responses from real L1 nodes", () => {
   for (const node of vectors.nodes) {
     it(`REMOTE-4, REMOTE-5: accepts the proofs of ${node.source}`, async () => {
-      const { ethers } = await createChain();
+      const { ethers } = await createChain({ initialDate: new Date(Number(node.block.timestamp) * 1_000) });
       const { stakeTable, lightClient, committee } = vectors;
       const l1Block = await ethers.deployContract("L1BlockDouble");
       const l1 = { l1Block: l1Block.target, chainId: 1, stakeTable, lightClient, unbonding: 21n * DAY };

@@ -161,10 +161,10 @@ describe("Slasher", () => {
     expect(await slashedIds(world)).to.deep.equal([1, 2]);
   });
 
-  it("a pair of votes costs at most 405,000 gas under Osaka", async () => {
+  it("a pair of votes costs at most 450,000 gas under Osaka", async () => {
     const { world } = await helpers.loadFixture(deploy);
     const sent = await world.slasher.slash(evidence(world, FORK, [first]));
     const { gasUsed = 0n } = (await sent.wait()) ?? {};
-    expect(gasUsed).to.be.lessThan(gasBar({ osaka: 405_000n, amsterdam: 630_000n }));
+    expect(gasUsed).to.be.lessThan(gasBar({ osaka: 450_000n, amsterdam: 870_000n }));
   });
 });

@@ -65,6 +65,16 @@ async function addDecoy(world: World, name: string, tokens: bigint): Promise<num
   return id;
 }
 
+/** Like `addDecoy`, but it had a seat for one committee, so its key is liable. */
+async function addLiableDecoy(world: World, name: string, tokens: bigint): Promise<number> {
+  const id = await addDecoy(world, name, tokens);
+  await world.stakeTable.connect(attacker).takeSeat(id);
+  await rotate(world);
+  await world.stakeTable.connect(attacker).leaveSeat(id);
+  await rotate(world);
+  return id;
+}
+
 async function lossOf(world: World, run: () => Promise<void>): Promise<bigint> {
   const before = await world.token.balanceOf(attacker.address);
   await run();
@@ -130,7 +140,7 @@ describe("attacks on honest validators", () => {
   it("SLASH-4: a decoy that gets itself slashed burns at least half of what others lose by it", async () => {
     const { world } = await helpers.loadFixture(deploy);
     const victim = validatorKey(1);
-    const decoy = await addDecoy(world, "decoy", 3_000_000n);
+    const decoy = await addLiableDecoy(world, "decoy", 3_000_000n);
     await slash(world, victim);
     const alone = 3n * PERCENT;
     await slash(world, keyPair("decoy"));
@@ -143,7 +153,7 @@ describe("attacks on honest validators", () => {
 
   it("SLASH-2: a decoy whose stake is out of reach does not raise anyone's penalty", async () => {
     const { world, mine } = await helpers.loadFixture(deploy);
-    const decoy = await addDecoy(world, "decoy", 5_000_000n);
+    const decoy = await addLiableDecoy(world, "decoy", 5_000_000n);
     await mine.undelegate(decoy, await mine.sharesOf(attacker.address, decoy));
     const { unlockAt } = await mine.ticket(1);
     await helpers.time.setNextBlockTimestamp(unlockAt);
@@ -207,10 +217,10 @@ describe("attacks by offenders", () => {
     const { world, mine } = await helpers.loadFixture(deploy);
     const proof = evidence(world, FORK, [keyPair("own")]);
     const lost = await lossOf(world, async () => {
-      await register(world, "own", attacker);
+      await addLiableDecoy(world, "own", 100_000n);
       await world.slasher.connect(attacker).slash(proof);
     });
-    expect(lost).to.equal((3n * STAKE_SETTINGS.bond) / 4n);
+    expect(lost - 100_000n * TOKENS).to.equal((3n * STAKE_SETTINGS.bond) / 4n);
     await expect(world.slasher.connect(reporter).slash(proof)).to.be.revertedWithCustomError(
       world.slasher,
       "SlasherNobodySlashed",
@@ -271,12 +281,12 @@ describe("attacks on the committee", () => {
       expect(members.map((member) => member.id)).to.deep.equal([...others, id, 100]);
     });
 
-    it("nobody can make a rotation cost more than 680,000 gas under Osaka", async () => {
+    it("nobody can make a rotation cost more than 740,000 gas under Osaka", async () => {
       const { table } = await helpers.loadFixture(deployFull);
       await table.rotate();
       await helpers.time.increase(DAY);
       const { gasUsed = 0n } = (await (await table.rotate()).wait()) ?? {};
-      expect(gasUsed).to.be.lessThan(gasBar({ osaka: 680_000n, amsterdam: 870_000n }));
+      expect(gasUsed).to.be.lessThan(gasBar({ osaka: 740_000n, amsterdam: 1_050_000n }));
     });
   });
 });

@@ -2,6 +2,9 @@ import { expect } from "chai";
 import { ZeroHash } from "ethers";
 import { before, beforeEach, describe, it } from "mocha";
 
+import { expectPresent } from "../../src/base/runtime/assert.ts";
+import { immutablesOf } from "../../src/l1/deployment/deployedCode.ts";
+import { releasedCode } from "../../src/l1/deployment/releasedCode.ts";
 import { forkAt, nextCommittee } from "./support/branch.ts";
 import { word } from "./support/header.ts";
 import { CAPACITY, Network, PRICE, recordOf } from "./support/network.ts";
@@ -63,6 +66,20 @@ describe("contracts of different releases", () => {
 
     beforeEach(async () => {
       network = await reset();
+    });
+
+    it("the released contracts are recognized by their code", async () => {
+      const { ethers, stakeTable, lightClient, slasher } = network.world;
+      const named = [
+        ["StakeTable", stakeTable],
+        ["L1LightClient", lightClient],
+        ["Slasher", slasher],
+      ] as const;
+      for (const [name, contract] of named) {
+        const { deployed } = expectPresent(releasedCode(name), name);
+        const immutables = immutablesOf(await ethers.provider.getCode(contract), deployed);
+        expect(immutables?.size).to.be.greaterThan(0);
+      }
     });
 
     it("LEASE-13: further leases pay for work, with an attendance of their own", async () => {

@@ -66,6 +66,8 @@ interface State {
   readonly replaced: Map<string, bigint>;
   /** Bytes per second by day. */
   readonly leased: Map<bigint, bigint>;
+  /** What all leases paid for each day. */
+  readonly takings: Map<bigint, bigint>;
   /** The chain that the honest part of the network follows: final blocks, the tip last. */
   chain: FinalBlock[];
   /** Final blocks that are not on that chain any more. */
@@ -114,6 +116,7 @@ async function begin(): Promise<State> {
     slashes: new Map(),
     replaced: new Map(),
     leased: new Map(),
+    takings: new Map(),
     chain: [{ ...block, by: first }],
     dropped: [],
     office: first,
@@ -154,6 +157,7 @@ const trustedUntil = (state: State, { id, createdAt }: TestCommittee): bigint =>
 const isTrusted = (state: State, committee: TestCommittee, time: bigint): boolean =>
   state.installed.has(committee.id) && time < trustedUntil(state, committee);
 const isHalted = (state: State, time: bigint): boolean => state.isFrozen || time >= trustedUntil(state, state.l1Office);
+const isUp = (state: State, time: bigint): boolean => !isHalted(state, time) && time - state.freshAt <= DAY;
 const isNumbered = ({ shift }: State, { height, epoch }: TestHeader): boolean =>
   epoch === (height - 1n) / EPOCH + shift;
 const pick = <Item>(list: readonly Item[], index: number): Item => {
@@ -233,7 +237,7 @@ async function rotate(state: State): Promise<boolean> {
   const { world, slashes } = state;
   const due = await world.stakeTable.nextRotationAt();
   const last = state.committees.at(-1)?.createdAt ?? 0n;
-  const isEarly = [...slashes.values()].some((time) => time > last);
+  const isEarly = [...slashes.values()].some((time) => time > last) || state.trustedFrom > state.committees.length;
   const isExpected = (await now()) + 1n >= due || isEarly;
   if (!(await attempt(isExpected, "rotate", () => world.stakeTable.rotate()))) return false;
   const made = await committeeOf(world, await ethers.provider.getBlockNumber());
@@ -375,7 +379,10 @@ async function perform(state: State, [action, x, y]: Step): Promise<void> {
       const done = await attempt(!state.slashes.has(id), "setKey", () =>
         world.stakeTable.setKey(id, key.packed, proof),
       );
-      if (done) state.replaced.set(keyHash, await now());
+      if (!done) return;
+      // The key in use is the replaced one, or an older one if that was still waiting.
+      const { previous } = await world.stakeTable.keyChange(id);
+      for (const hash of [keyHash, previous]) state.replaced.set(hash, (await now()) + 2n * DAY);
       return;
     }
     case "freezeSlashed": {
@@ -403,17 +410,22 @@ async function perform(state: State, [action, x, y]: Step): Promise<void> {
       const [first, length, rate] = [today + BigInt(x % 33), BigInt(y % 10), BigInt((x ^ y) % 400_000)];
       const days = Array.from({ length: Number(length) + 1 }, (_, index) => first + BigInt(index));
       const isFree = days.every((day) => (state.leased.get(day) ?? 0n) + rate < CAPACITY);
-      const isExpected = rate >= CAPACITY / 1000n && first > today && first + length <= today + 30n && isFree;
+      const isValid = rate >= CAPACITY / 1000n && first > today && first + length <= today + 30n && isFree;
+      const isExpected = isValid && isUp(state, time);
+      const costs = isExpected ? await Promise.all(days.map((day) => leases.quote(rate, day, day))) : [];
       const done = await attempt(isExpected, "lease", () =>
         leases.lease(1, ZeroHash, rate, first, first + length, 2n ** 255n),
       );
-      if (done) for (const day of days) state.leased.set(day, (state.leased.get(day) ?? 0n) + rate);
+      if (!done) return;
+      for (const [index, day] of days.entries()) {
+        state.leased.set(day, (state.leased.get(day) ?? 0n) + rate);
+        state.takings.set(day, (state.takings.get(day) ?? 0n) + (costs[index] ?? 0n));
+      }
       return;
     }
     case "pay": {
       const newest = pick(committees, committees.length - 1);
-      const isLive = !isHalted(state, time) && time - state.freshAt <= DAY;
-      const isExpected = isLive && time / DAY - 1n > (await leases.paidUpTo());
+      const isExpected = isUp(state, time) && time / DAY - 1n > (await leases.paidUpTo());
       await attempt(isExpected, "pay", () => leases.pay(newest.createdAt, newest.encoded));
       return;
     }
@@ -460,7 +472,9 @@ async function check(state: State): Promise<void> {
   expect(await lightClient.checkpointAt(LATEST)).to.equal(isFrozen ? ZeroHash : checkpointHash(posted.header));
 
   const paidUpTo = await leases.paidUpTo();
-  const owed = [...state.leased].map(([day, rate]) => (day > paidUpTo ? (PRICE * DAY * rate) / TOKENS : 0n));
+  const owed = await Promise.all(
+    [...state.takings].map(async ([day, cost]) => (day > paidUpTo || (await lightClient.wasDown(day)) ? cost : 0n)),
+  );
   expect(await token.balanceOf(leases.target)).to.equal(owed.reduce((sum, each) => sum + each, 0n));
 }
 

@@ -71,7 +71,11 @@ async function govern(stage: Stage): Promise<support.TestCommittee> {
   await stakeTable.reward([2, 3], [3n * TOKENS, 5n * TOKENS]);
   const today = BigInt(await helpers.time.latest()) / DAY;
   await leases.lease(NAMESPACE, word("submitter"), 10_001n, today + 1n, today + 3n, 2n ** 255n);
-  await helpers.time.increaseTo((today + 2n) * DAY);
+  // The client stays live, so that the lease is paid for, until the new key is due.
+  for (const height of [3n, 4n, 5n]) {
+    await helpers.time.increase((2n * DAY) / 3n);
+    await advance(stage, first, await support.headerNow(world, { height }));
+  }
 
   const second = await support.rotate(world);
   await support.install(world, second);

@@ -16,7 +16,7 @@ export function gasBar(bars: Readonly<Record<L1Fork, bigint>>): bigint {
  * Hardhat's `amsterdam` prices new state as EIP-8037 does, but still counts it towards the cap on a transaction's gas. The
  * larger contracts cannot be created without lifting that cap.
  */
-export function createChain(): Promise<NetworkConnection> {
-  if (L1_FORK === "osaka") return network.create();
-  return network.create({ override: { hardfork: L1_FORK, transactionGasCap: false } });
+export function createChain(override: { readonly initialDate?: Date } = {}): Promise<NetworkConnection> {
+  if (L1_FORK === "osaka") return network.create({ override });
+  return network.create({ override: { ...override, hardfork: L1_FORK, transactionGasCap: false } });
 }
