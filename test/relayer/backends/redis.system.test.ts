@@ -3,7 +3,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
 import { freePorts } from "../../../localnet/ports.ts";
 import { BackendError, BackendUnavailableError, type QueueBackend } from "../../../relayer/backends/backend.ts";
-import { redisBackend } from "../../../relayer/backends/redis.ts";
+import { FORMAT_KEY, redisBackend } from "../../../relayer/backends/redis.ts";
 import { checkRedis } from "../../../relayer/checkConfig.ts";
 import { standalone, toIntent } from "../../../relayer/duties/drafts.ts";
 import { openQueue, startWorker } from "../../../relayer/queue.ts";
@@ -33,6 +33,19 @@ describe.runIf(presentBackends().includes("redis"))("Redis as operators run it",
     atEnd(() => server.kill());
     return server;
   }
+
+  it("FORMAT-1: a replica refuses the data of a later release, and writes nothing", async () => {
+    const { url } = await serve();
+    const redis = new Redis(url);
+    atEnd(() => redis.disconnect());
+    await redis.set(FORMAT_KEY, "2");
+    await expect(redisBackend("redis", url, silentLogger)).rejects.toMatchObject({
+      exitCode: 2,
+      found: 2,
+      supported: 1,
+    });
+    expect(await redis.keys("*")).toEqual([FORMAT_KEY]);
+  });
 
   // Vitest also fails this test if any promise of ioredis or BullMQ is rejected without a handler.
   it("a server that hangs, even while the queue opens, fails the commands but not the process or the queue", async () => {
