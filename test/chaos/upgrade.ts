@@ -77,7 +77,7 @@ async function play(stage: Steps.Stage): Promise<Report> {
     const [newcomer] = await Promise.all([Steps.startNewcomer(stage), Steps.proveOnL1(stage, client, confirmation)]);
     note("L1 has proven a later transaction, and a new node has caught up");
     const served = await Steps.readChain(stage, newcomer, namespace, confirmation.header.height);
-    assert.equal(traffic.confirmed.difference(served).size, 0, "the new node lacks confirmed transactions");
+    assert.equal(traffic.missingFrom(served), 0, "the new node lacks confirmed transactions");
     const current = await importPackage(stage.current);
     const rules = await (
       await current.clientFromNetworkFile(stage.layout.networkFile, { endpoints: [newcomer] })

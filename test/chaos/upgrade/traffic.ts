@@ -35,7 +35,12 @@ export class Traffic {
   }
 
   get lost(): number {
-    return this.failures.length + this.confirmed.difference(this.seen).size;
+    return this.failures.length + this.missingFrom(this.seen);
+  }
+
+  /** How many of the confirmed transactions are not among these. */
+  missingFrom(found: ReadonlySet<Hash>): number {
+    return [...this.confirmed].filter((hash) => !found.has(hash)).length;
   }
 
   async submit(bytes: number): Promise<Submission> {
