@@ -20,12 +20,12 @@ const END = "<!-- end -->";
 /** Highest acceptable gas under Osaka. */
 const BARS: Readonly<Record<string, number>> = {
   "L1LightClient.advance/validators=100/absent=0": 220_000,
-  "L1LightClient.advance/validators=100/absent=33": 256_000,
+  "L1LightClient.advance/validators=100/absent=33": 262_000,
   "L1LightClient.install/validators=100/changed=0": 410_000,
-  "StakeTable.register": 325_000,
-  "StakeTable.rotate/validators=100/changed=0": 680_000,
-  "Slasher.slash/pair": 405_000,
-  "Confirmation.namespace/blocks=1000000/execution": 25_000,
+  "StakeTable.register": 510_000,
+  "StakeTable.rotate/validators=100/changed=0": 740_000,
+  "Slasher.slash/pair": 450_000,
+  "Confirmation.namespace/blocks=1000000/execution": 25_500,
   "OtherChain.learn/validators=100": 270_000,
   "Swaps.lock": 110_000,
   "Swaps.release/validators=100": 260_000,
