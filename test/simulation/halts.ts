@@ -22,6 +22,8 @@ const TRIES = 3;
 const BLIND_SHARE = 0.3;
 const BLIND_WITHIN_MS = 5_000;
 const BLIND_MS = 4_000;
+/** The share of checkpoints and resumes that lie below the newest upgrade, if there is one. */
+const UNDOING_SHARE = 0.7;
 
 /**
  * Simulates a halt of the light client on L1, and its recovery by a newer committee. The operators agree on a resume
@@ -51,7 +53,9 @@ export class Halts {
   begin(atMs: number): void {
     const { scheduler, l1 } = this.#world;
     scheduler.at(atMs, () => {
-      const { height, committee } = this.#newestBlock() ?? l1.checkpoint ?? GENESIS;
+      const since = this.#upgradeToUndo();
+      const older = since === undefined ? undefined : this.#newestBlock(since);
+      const { height, committee } = older ?? this.#newestBlock() ?? l1.checkpoint ?? GENESIS;
       l1.checkpoint = { height: Height(height), committee: CommitteeId(committee) };
       const state = this.#random.fraction() < 0.5 ? "expired" : "frozen";
       l1.halt(state);
@@ -84,7 +88,7 @@ export class Halts {
    * The block that the relayer posted last: a non-handover block on the current chain. If the chain may have forked,
    * all honest nodes must have it, because signers of a resume need it and a fork prevents them from fetching it.
    */
-  #newestBlock(): StoredFact | undefined {
+  #newestBlock(belowHeight?: bigint): StoredFact | undefined {
     const { l1, trace, config, options } = this.#world;
     const honest = new Set(this.#plan.honest);
     const generationOf = lineageOf(trace, l1.resumes);
@@ -93,9 +97,16 @@ export class Halts {
     return trace.stored.findLast((block) => {
       const { machine, height, hash } = block;
       if (!honest.has(machine) || height % BigInt(config.epochLength) === 0n) return false;
+      if (belowHeight !== undefined && height >= belowHeight) return false;
       const isShared = options.side === undefined || [...honest].every((one) => owners.get(hash)?.has(one));
       return isShared && generationOf(block) === l1.resumes.length;
     });
+  }
+
+  /** Usually the handover after which the newest rules took effect. */
+  #upgradeToUndo(): bigint | undefined {
+    const since = this.#engines().reduce((most, { core }) => Math.max(most, Number(core.upgrades().since)), 0);
+    return since > 0 && this.#random.fraction() < UNDOING_SHARE ? BigInt(since) : undefined;
   }
 
   #later(maxMs: number, work: () => void | Promise<void>): void {
@@ -156,7 +167,8 @@ export class Halts {
     const { checkpoint } = l1;
     const speaker = pick(this.#random, this.#engines());
     if (checkpoint === undefined || committee === undefined || speaker === undefined) return undefined;
-    const { height: top } = await speaker.status();
+    const [{ height: newest }, since] = [await speaker.status(), this.#upgradeToUndo() ?? 0n];
+    const top = since > checkpoint.height && since <= newest ? since - 1n : newest;
     const depth = this.#random.fraction() < 0.3 ? below(this.#random, Number(top - checkpoint.height) + 1) : 0;
     for (let height: bigint = top - BigInt(depth); height >= checkpoint.height; height--) {
       const block = await speaker.blockAt(Height(height));

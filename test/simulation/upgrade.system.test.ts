@@ -11,7 +11,7 @@ import * as HandoverRecord from "../../src/protocol/HandoverRecord.ts";
 import * as Header from "../../src/protocol/Header.ts";
 import { firstIdOf, type Lease } from "../../src/protocol/Lease.ts";
 import * as Rules from "../../src/protocol/Rules.ts";
-import { Height, NamespaceId } from "../../src/protocol/scalars.ts";
+import { Epoch, Height, NamespaceId } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
 import * as Upgrade from "../../src/protocol/Upgrade.ts";
 import * as RecordProof from "../../src/protocol/upgrades/recordProof.ts";
@@ -190,6 +190,28 @@ describe("an upgrade", () => {
     expect(await whileRunning(world, chain.payload(Header.hash(header)))).toBeUndefined();
     const proof = await whileRunning(world, network.core(4).recordProof(height));
     expect(proof !== undefined && RecordProof.verify(header, proof)).toBe(true);
+  });
+
+  it("UPGRADE-8, ATTEND-2: a resume below the upgrade brings the old rules back, until a handover adopts the new ones again", async () => {
+    const network = new Network();
+    const { world } = network;
+    await network.start();
+    await network.epochs(1n);
+    await network.sign();
+    await network.inForce(1);
+    await network.epochs(1n);
+    const height = Height(network.core(0).upgrades().since - 2n);
+    const { header } = expectPresent(await whileRunning(world, network.core(0).chain.blockAt(height)), "a block");
+    const numbers: number[] = [];
+    network.core(0).onRules(() => numbers.push(network.core(0).upgrades().rules.number));
+    world.l1.halt("expired");
+    world.rotate();
+    await world.run(world.scheduler.nowMs + 4_000);
+    world.l1.apply({ epoch: Epoch(100n), block: Header.hash(header), height });
+    await network.until(() => numbers.at(-1) === 1 && numbers.includes(0));
+    expect(network.core(0).upgrades().since).toBe(height + 2n);
+    await network.epochs(2n);
+    await network.check();
   });
 
   it("UPGRADE-12: a node that cannot run the rules warns, stops voting, keeps following, and votes again once upgraded", async () => {
