@@ -13,11 +13,12 @@ import { connectTo, mined, openWallet } from "../src/l1/account.ts";
 import { developmentTokenAt } from "../src/l1/contracts.ts";
 import { readAddressBook, readRemoteBook } from "../src/l1/deployment/addressBook.ts";
 import { inspectClusterFile } from "../src/l1/deployment/clusterFile.ts";
+import { LEASES_NUMBER_MAX, readLeasesBook } from "../src/l1/deployment/leasesBook.ts";
 import type { L1Client } from "../src/l1/rpc/l1Client.ts";
 import { checkLeases, checkNetwork, checkRemote, type Finding } from "./check.ts";
 import { attendanceOf, constructions, remoteConstructions, type Settings } from "./constructions.ts";
 import { deployLeases, deployNetwork, deployRemote, DeploymentError } from "./deployment.ts";
-import { LEASES_NUMBER_MAX, leasesConstruction, readLeasesBook } from "./furtherLeases.ts";
+import { leasesConstruction } from "./furtherLeases.ts";
 import { inspectParameters, readParameters } from "./parameters.ts";
 import { writeSources } from "./sources.ts";
 

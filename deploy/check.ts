@@ -6,6 +6,7 @@ import type { AddressBook, RemoteBook } from "../src/l1/deployment/addressBook.t
 import { readCompiled, type Compiled } from "../src/l1/deployment/contractCode.ts";
 import { findCreations, type Creation } from "../src/l1/deployment/creations.ts";
 import type { DeployedCode } from "../src/l1/deployment/deployedCode.ts";
+import type { LeasesBook } from "../src/l1/deployment/leasesBook.ts";
 import { releasedCode, type ReleasedCode } from "../src/l1/deployment/releasedCode.ts";
 import * as Domain from "../src/protocol/Domain.ts";
 import * as Genesis from "../src/protocol/Genesis.ts";
@@ -19,7 +20,7 @@ import {
   type Construction,
   type Settings,
 } from "./constructions.ts";
-import { attendanceFor, leasesConstruction, type LeasesBook } from "./furtherLeases.ts";
+import { attendanceFor, leasesConstruction } from "./furtherLeases.ts";
 
 /** One deployed value and its expected value. */
 export interface Finding {

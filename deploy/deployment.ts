@@ -10,6 +10,7 @@ import { writeFileDurably } from "../src/base/storage/durableFile.ts";
 import { developmentTokenAt } from "../src/l1/contracts.ts";
 import type { AddressBook, RemoteBook } from "../src/l1/deployment/addressBook.ts";
 import { readCompiled } from "../src/l1/deployment/contractCode.ts";
+import type { LeasesBook } from "../src/l1/deployment/leasesBook.ts";
 import type { L1Client } from "../src/l1/rpc/l1Client.ts";
 import { awaitReceipt } from "../src/l1/rpc/receipt.ts";
 import { creationCode } from "./compiled.ts";
@@ -24,7 +25,7 @@ import {
   type Settings,
 } from "./constructions.ts";
 import { estimateCreation } from "./cost.ts";
-import { leasesConstruction, plannedLeasesBook, type LeasesBook } from "./furtherLeases.ts";
+import { leasesConstruction, plannedLeasesBook } from "./furtherLeases.ts";
 
 /** The contracts cannot be deployed at their planned addresses. */
 export class DeploymentError extends Error {

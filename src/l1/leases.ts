@@ -1,5 +1,6 @@
 import { Interface, type Provider, type TopicFilter } from "ethers";
 
+import { unlessReleased } from "./rpc/newerGetter.ts";
 import { readPastEvents, type Gap } from "./rpc/pastEvents.ts";
 
 /** The SDK also runs in browsers, which cannot read the compiled contracts. */
@@ -7,6 +8,7 @@ export const LEASES_ABI = new Interface([
   "event Leased(uint256 indexed id, uint64 indexed namespace, address indexed owner, bytes32 submitter, uint64 bytesPerSecond, uint256 first, uint256 last)",
   "event SubmitterChanged(uint256 indexed id, bytes32 submitter)",
   "function owner(uint256 id) view returns (address)",
+  "function newest() view returns (uint256)",
 ]);
 
 export const DAY_MS = 86_400_000;
@@ -49,7 +51,7 @@ export interface FoundLeases {
   readonly gap: Gap | undefined;
 }
 
-/** Reads leases from events, because the contract's state has only their owners. Events overrule what is `known`. */
+/** Reads leases from events, because the contract of release 0.1.0 stores only their owners. Events overrule what is `known`. */
 export async function readSoldLeases(
   provider: Pick<Provider, "getLogs">,
   { contract: address, namespace, from, to }: LeaseSearch,
@@ -100,8 +102,10 @@ export async function ownerOfLease(provider: Provider, contract: string, id: big
   return BigInt(owner) === 0n ? undefined : owner.toLowerCase();
 }
 
-/** The contract has no getter for this, but ids have no gaps. */
+/** The id of the newest lease. The contract of release 0.1.0 has no getter for this, but its ids have no gaps. */
 export async function countLeases(provider: Provider, contract: string): Promise<number> {
+  const newest = await unlessReleased(provider.call({ to: contract, data: LEASES_ABI.encodeFunctionData("newest") }));
+  if (newest !== undefined) return Number(LEASES_ABI.decodeFunctionResult("newest", newest)[0]);
   const exists = async (id: number): Promise<boolean> =>
     (await ownerOfLease(provider, contract, BigInt(id))) !== undefined;
   let [count, above] = [0, 1];

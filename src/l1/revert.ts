@@ -11,6 +11,7 @@ const CONTRACTS: readonly ContractName[] = [
   "ConfirmationVerifier",
   "Outages",
   "Leases",
+  "Attendance",
   "DevelopmentToken",
 ];
 
@@ -28,13 +29,26 @@ const DAMAGED = "the registration is invalid: create it again with `register sig
 
 /** Explains errors to users. The commands in backquotes are `crema …`. */
 const SENTENCES: Readonly<Record<string, (given: Given) => string>> = {
+  AttendanceNotOperator: ({ text }) =>
+    text("operator") === ZeroAddress
+      ? `there is no validator ${text("id")}`
+      : `validator ${text("id")} belongs to ${text("operator")}, but you are using ${text("caller")}`,
   BlsPrecompileFailed: () => DAMAGED,
   ERC20InsufficientBalance: ({ tokens }) =>
     `this requires ${tokens("needed")}, but the account has ${tokens("balance")}`,
   LeasesCostTooHigh: ({ tokens }) =>
     `the price has risen from ${tokens("maxCost")} to ${tokens("cost")}: run this again`,
   LeasesDaysInvalid: () => "these days are no longer on sale, because a new day has begun: run this again",
+  LeasesNotLive: () => "no leases are sold while the light client is down, or once the deployment has retired",
+  LeasesNothingToRefund: ({ text }) => `lease ${text("id")} has no days to refund`,
   LeasesSoldOut: ({ text }) => `on one of the days, less than ${text("free")} bytes per second are left`,
+  LightClientAboveLastHeight: ({ text }) => `the deployment already ends at block ${text("lastHeight")}`,
+  LightClientEnded: ({ text }) => `the deployment has retired at block ${text("height")}`,
+  LightClientLastHeightInvalid: ({ text }) =>
+    `the deployment cannot end at block ${text("given")}. The latest checkpoint is block ${text("checkpoint")}: a running chain ends at a handover from there on, and a halted one exactly there`,
+  LightClientRetirementNotDue: ({ time }) => `a halted deployment cannot retire until ${time("dueAt")}`,
+  LightClientWrongCommittee: ({ text }) =>
+    `committee ${text("given")} has signed this, but the light client now needs committee ${text("installed")}`,
   StakeTableAlreadySettled: ({ text }) => `the penalty of validator ${text("id")} has already been settled`,
   StakeTableBlockHasCommittee: () => "a new committee has already been created",
   StakeTableKeyKnown: ({ text }) =>

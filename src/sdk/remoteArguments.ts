@@ -6,6 +6,7 @@ import { installArguments, type InstallArguments, type KeyFile } from "../l1/lig
 import {
   adoptArguments,
   learnArguments,
+  needsCheckpoint,
   proveClient,
   type AdoptArguments,
   type LearnArguments,
@@ -95,7 +96,7 @@ export function remoteArguments(given: RemoteArgumentsOptions): RemoteArguments 
     },
     adopt: async (l1Hash) => {
       const proven = await proveClient(ask, hash(l1Hash, "l1Hash"), lightClient);
-      return adoptArguments(proven, proven.isFrozen ? undefined : await checkpointAt(proven.height));
+      return adoptArguments(proven, needsCheckpoint(proven) ? await checkpointAt(proven.height) : undefined);
     },
     advance: async (query = { kind: "latest" }) => {
       const finalized = await client.finalization(finalizationQuery(query, "query"));

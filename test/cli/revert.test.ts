@@ -28,7 +28,8 @@ describe("describing a contract revert", () => {
   });
 
   it("refers only to errors and arguments that exist", () => {
-    const known = [stakeTable, contractInterface("DevelopmentToken"), contractInterface("Leases")];
+    const others = ["DevelopmentToken", "Leases", "L1LightClient", "Attendance"] as const;
+    const known = [stakeTable, ...others.map(contractInterface)];
     for (const name of EXPLAINED_ERRORS) {
       const contract = known.find((each) => each.getError(name) !== null);
       const inputs = contract?.getError(name)?.inputs ?? [];

@@ -5,7 +5,6 @@ import { join } from "node:path";
 import JSON5 from "json5";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
-import { readLeasesBook } from "../../deploy/furtherLeases.ts";
 import { startAnvil } from "../../localnet/anvil.ts";
 import { localClusterConfig } from "../../localnet/localCluster.ts";
 import { createProcesses } from "../../localnet/processes.ts";
@@ -14,6 +13,7 @@ import { systemClock } from "../../src/base/runtime/clock.ts";
 import { silentLogger } from "../../src/base/runtime/logger.ts";
 import { leasesAt } from "../../src/l1/contracts.ts";
 import { readAddressBook, type AddressBook } from "../../src/l1/deployment/addressBook.ts";
+import { readLeasesBook } from "../../src/l1/deployment/leasesBook.ts";
 import { createL1Client, type L1Client } from "../../src/l1/rpc/l1Client.ts";
 import * as Genesis from "../../src/protocol/Genesis.ts";
 

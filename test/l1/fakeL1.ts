@@ -8,7 +8,7 @@ import { systemClock } from "../../src/base/runtime/clock.ts";
 import { contractInterface, type ContractName } from "../../src/l1/contracts.ts";
 import type { AddressBook } from "../../src/l1/deployment/addressBook.ts";
 import { createL1Client, type L1Client, type L1ClientOptions } from "../../src/l1/rpc/l1Client.ts";
-import { viewOf, type FakeEvent } from "./fakeState.ts";
+import { FakeRevert, viewOf, type FakeEvent } from "./fakeState.ts";
 
 export const CHAIN_ID = 31_337;
 /** Like geth, the fake keeps the state of only this many blocks. */
@@ -239,7 +239,13 @@ export class FakeL1 {
     };
     endpoint.asked.set(method, (endpoint.asked.get(method) ?? 0) + 1);
     const truth = (): unknown => this.answer(method, params);
-    const reply = endpoint.behave(method, params, truth) ?? { result: truth() };
+    let reply: Reply;
+    try {
+      reply = endpoint.behave(method, params, truth) ?? { result: truth() };
+    } catch (error) {
+      if (!(error instanceof FakeRevert)) throw error;
+      reply = { error: { code: 3, message: error.message } };
+    }
     const { status = 200, headers = {}, body, ...answer } = reply;
     return { status, headers, body: body ?? JSON.stringify({ jsonrpc: "2.0", id, ...answer }) };
   }
@@ -255,7 +261,7 @@ export class FakeL1 {
     const number = at === "latest" ? this.head : BigInt(at);
     if (number + STATES_KEPT <= this.head) throw new Error(`the state of ${at} is pruned`);
     const abi = contractInterface(
-      to === book.stakeTable ? "StakeTable" : to === book.leases ? "Leases" : "L1LightClient",
+      to === book.stakeTable ? "StakeTable" : to === book.lightClient ? "L1LightClient" : "Leases",
     );
     const { name, args } = abi.parseTransaction({ data })!;
     const events = this.#events.filter(({ block }) => block <= number);

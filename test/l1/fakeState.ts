@@ -7,6 +7,9 @@ export interface FakeEvent {
   readonly values: readonly unknown[];
 }
 
+/** A getter is missing, as the newer ones are in the contracts of release 0.1.0. */
+export class FakeRevert extends Error {}
+
 export const TRUST_PERIOD = 14n * 86_400n;
 const EPOCH_LENGTH = 10;
 
@@ -31,6 +34,8 @@ export function viewOf(events: readonly FakeEvent[], view: string, [argument]: r
       return [all("CommitteeCreated")[Number(argument) - 1]?.block ?? 0n, 1n];
     case "owner":
       return [about("Leased", argument)?.[2] ?? ZeroAddress];
+    case "lastHeight":
+      return [last("RetirementScheduled")[0] ?? 2n ** 64n - 1n];
     case "isFrozen":
       return [isFrozen];
     case "trustedFrom": {
@@ -55,6 +60,6 @@ export function viewOf(events: readonly FakeEvent[], view: string, [argument]: r
         }),
       ];
     default:
-      throw new Error(`the fake L1 has no view ${view}`);
+      throw new FakeRevert(`execution reverted: the fake L1 has no view ${view}`);
   }
 }

@@ -5,10 +5,12 @@ import { z } from "zod";
 
 import type { Hex } from "../../base/codec/hex.ts";
 import { hexPattern } from "../../base/codec/schemas.ts";
+import { expectPresent } from "../../base/runtime/assert.ts";
 import { compiledPath, type ContractName } from "../contracts.ts";
 import { creationCodeOf } from "./creations.ts";
 import type { DeployedCode } from "./deployedCode.ts";
 import type { GenuineCode } from "./genuineContracts.ts";
+import { releasedCode } from "./releasedCode.ts";
 
 const CODE = hexPattern({ isLowerCase: true });
 export const hexData = z.custom<Hex>((value) => typeof value === "string" && CODE.test(value));
@@ -27,7 +29,7 @@ export function readCompiled(name: ContractName): Compiled {
   return compiledSchema.parse(JSON.parse(readFileSync(compiledPath(name), "utf8")));
 }
 
-/** Identifies this build's contracts. */
+/** Identifies this build's contracts, and those of release 0.1.0. */
 export function genuineCode(): GenuineCode {
   const stakeTable = readCompiled("StakeTable");
   return {
@@ -37,6 +39,20 @@ export function genuineCode(): GenuineCode {
       L1LightClient: deployedCodeOf(readCompiled("L1LightClient")),
     },
     stakeTableCreation: creationCodeOf(stakeTable.bytecode),
+    attendance: deployedCodeOf(readCompiled("Attendance")),
+    earlier: [releasedGenuineCode()],
+  };
+}
+
+function releasedGenuineCode(): GenuineCode {
+  const of = (name: ContractName) => expectPresent(releasedCode(name), `the released ${name}`);
+  return {
+    deployed: {
+      StakeTable: of("StakeTable").deployed,
+      Slasher: of("Slasher").deployed,
+      L1LightClient: of("L1LightClient").deployed,
+    },
+    stakeTableCreation: of("StakeTable").creation,
   };
 }
 

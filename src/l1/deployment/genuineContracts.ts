@@ -1,4 +1,4 @@
-import { Contract, type Provider } from "ethers";
+import { Contract, toBeHex, type Provider } from "ethers";
 
 import { HISTORY_REMEDY } from "../rpc/history.ts";
 import type { AddressBook } from "./addressBook.ts";
@@ -8,11 +8,16 @@ import { shortfallOf } from "./solvency.ts";
 
 /** 100% in the contracts' fractions. */
 const FULL_PENALTY = 10n ** 18n;
+const ADDRESS_BYTES = 20;
 
 /** Identifies the contracts that can move stake. It is small enough to build into the page. */
 export interface GenuineCode {
   readonly deployed: Readonly<Record<"StakeTable" | "Slasher" | "L1LightClient", DeployedCode>>;
   readonly stakeTableCreation: CreationCode;
+  /** The contract that can remove seats. Release 0.1.0 has none. */
+  readonly attendance?: DeployedCode;
+  /** Earlier releases, whose deployments are just as genuine. */
+  readonly earlier?: readonly GenuineCode[];
 }
 
 /** An address book names contracts that do not belong to a Crema network. Nothing was signed for them. */
@@ -43,9 +48,12 @@ export const CREATION_UNKNOWN =
 export async function requireGenuineContracts(
   provider: Provider,
   book: Pick<AddressBook, "stakeTable" | "slasher" | "lightClient" | "token" | "deployedAtBlock">,
-  genuine: GenuineCode,
+  newest: GenuineCode,
   known?: string,
 ): Promise<"genuine" | "unknown"> {
+  // The stake table decides the release, and the other contracts must be of the same one.
+  const tableCode = await provider.getCode(book.stakeTable);
+  const genuine = newest.earlier?.find(({ deployed }) => immutablesOf(tableCode, deployed.StakeTable)) ?? newest;
   const immutables = new Map<string, Immutables | undefined>();
   const named = [
     ["StakeTable", book.stakeTable],
@@ -54,7 +62,7 @@ export async function requireGenuineContracts(
   ] as const;
   await requireNoProblems(
     named.map(async ([name, address]) => {
-      const code = await provider.getCode(address);
+      const code = name === "StakeTable" ? tableCode : await provider.getCode(address);
       if (code === "0x") return `there is no contract at ${address}`;
       immutables.set(name, immutablesOf(code, genuine.deployed[name]));
       if (book.stakeTable === known || immutables.get(name) !== undefined) return undefined;
@@ -78,15 +86,31 @@ export async function requireGenuineContracts(
   if (book.stakeTable === known) return "genuine";
   const valueOf = (name: string): bigint => immutables.get("StakeTable")?.get(name) ?? 0n;
   const origin = await originOfStakeTable(provider, book, genuine.stakeTableCreation, Number(valueOf("LAUNCHED_AT")));
-  if (origin === "genuine") return origin;
   if (origin === "foreign") {
     throw new ForeignContractsError([
       `found no transaction since block ${String(book.deployedAtBlock)} that created ${book.stakeTable} with this version's code`,
     ]);
   }
+  if (genuine.attendance !== undefined) {
+    await requireGenuineAttendance(provider, book, genuine.attendance, immutables.get("Slasher"));
+  }
+  if (origin === "genuine") return origin;
   const problem = impossibleSetting(valueOf) ?? (await shortfallOf(provider, book, valueOf));
   if (problem !== undefined) throw new ForeignContractsError([problem]);
   return origin;
+}
+
+/** Throws unless the `ATTENDANCE` among a contract's immutables is Crema's, and belongs to this deployment. */
+async function requireGenuineAttendance(
+  provider: Provider,
+  { stakeTable, lightClient }: Pick<AddressBook, "stakeTable" | "lightClient">,
+  code: DeployedCode,
+  naming: Immutables | undefined,
+): Promise<void> {
+  const address = toBeHex(naming?.get("ATTENDANCE") ?? 0n, ADDRESS_BYTES);
+  const found = immutablesOf(await provider.getCode(address), code);
+  if (found?.get("STAKE_TABLE") === BigInt(stakeTable) && found.get("LIGHT_CLIENT") === BigInt(lightClient)) return;
+  throw new ForeignContractsError([`${address} is not the Attendance of this deployment`]);
 }
 
 /** Repeats what the constructor of `StakeTable` guarantees. A large reward, for example, would pay a reporter from the pools. */

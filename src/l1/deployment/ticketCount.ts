@@ -6,7 +6,7 @@ import { isHistoryGone } from "../rpc/history.ts";
 const COUNTS_SLOT = 2;
 
 /**
- * The number of tickets that were ever opened. It has no getter, so it is read from storage. Undefined if the endpoint does not
+ * The number of tickets that were ever opened. Release 0.1.0 has no getter, so it is read from storage. Undefined if the endpoint does not
  * serve storage, or the contract is of another version that keeps the count elsewhere.
  */
 export async function readTicketCount(

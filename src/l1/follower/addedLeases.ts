@@ -1,11 +1,17 @@
+import { isError } from "ethers";
+
+import { fromHex } from "../../base/codec/hex.ts";
 import { messageOf } from "../../base/runtime/errors.ts";
 import type { Logger } from "../../base/runtime/logger.ts";
 import { contractOf, firstIdOf, type Lease } from "../../protocol/Lease.ts";
 import type { AddedLeases } from "../../protocol/Rules.ts";
-import { LEASE_BLOCKS, LEASES_ABI } from "../leases.ts";
+import { NamespaceId } from "../../protocol/scalars.ts";
+import { DAY_MS, dayOf, LEASE_BLOCKS, LEASES_ABI, type SoldLease } from "../leases.ts";
+import { isHistoryGone } from "../rpc/history.ts";
 import type { L1Client } from "../rpc/l1Client.ts";
 import type { L1Block, L1Log } from "../rpc/l1Data.ts";
 import { L1DataError } from "../rpc/l1Errors.ts";
+import { readStoredLeases } from "../storedLeases.ts";
 import { applyLeaseEvent, LEASE_EVENTS, leasesFrom, type LeaseFold } from "./leaseFold.ts";
 import { LINKED_BLOCKS, linkedBlocks } from "./linkedBlocks.ts";
 
@@ -78,11 +84,36 @@ export class AddedLeasesFollower {
     return isChanged;
   }
 
+  /** ETH-21: the endpoint may have dropped the events. Undefined if it has no state for the block either. */
+  async #fromState({ number, address, deployedAtBlock }: AddedLeases, block: L1Block): Promise<Reading | undefined> {
+    if (block.number < deployedAtBlock) return undefined;
+    const today = dayOf(Number(block.timestamp) * 1_000);
+    // The contract may be a few blocks younger than the rules say, and then its events are still there.
+    const stored = await readStoredLeases(this.#client.provider, address, today, block.number).catch(
+      (error: unknown) => {
+        if (isHistoryGone(error) || isError(error, "BAD_DATA")) return undefined;
+        throw error;
+      },
+    );
+    if (stored === undefined) return undefined;
+    if (contractOf(stored.newest + 1n) !== number)
+      throw new L1DataError(`${address} is not contract ${String(number)}`);
+    const leases = new Map(stored.leases.map((lease) => [lease.id, leaseOf(lease)]));
+    return { fold: { newest: stored.newest, leases }, next: block.number + 1n, isLate: false };
+  }
+
   /** Returns whether the read has reached the block. */
   async #read(followed: Followed, { hash }: Pick<L1Block, "hash">): Promise<boolean> {
     const { contract } = followed;
     const block = await this.#client.blockByHash(hash);
     if (block === undefined) throw new L1DataError(`an L1 endpoint lags: it has no block ${hash}`);
+    if (followed.reading === undefined) {
+      followed.reading = await this.#fromState(contract, block);
+      if (followed.reading !== undefined) {
+        followed.leases = leasesFrom(followed.reading.fold, block.timestamp);
+        return true;
+      }
+    }
     const reading = (followed.reading ??= begin(contract, block.number));
     if (reading.next > block.number) return false;
     // ETH-18: a lagging endpoint omits the newest events, which the headers reveal.
@@ -102,6 +133,11 @@ export class AddedLeasesFollower {
     followed.leases = leasesFrom(reading.fold, block.timestamp);
     return true;
   }
+}
+
+function leaseOf({ id, namespace, submitter, bytesPerSecond, firstDay, lastDay }: SoldLease): Lease {
+  const period = { fromMs: BigInt(firstDay * DAY_MS), untilMs: BigInt((lastDay + 1) * DAY_MS) };
+  return { id, namespace: NamespaceId(namespace), submitter: fromHex(submitter), bytesPerSecond, ...period };
 }
 
 function keyOf({ number, address, deployedAtBlock }: AddedLeases): string {

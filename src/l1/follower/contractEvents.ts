@@ -52,8 +52,10 @@ export async function* readEvents(
 
 /** ETH-12: throws if the contracts cannot have emitted the event at this point. */
 export function applyLog({ stake, leases, lightClient }: Folds, book: AddressBook, log: EventLog): void {
-  if (log.address === book.leases) applyLeaseEvent(leases, contractInterface("Leases"), log);
-  else if (log.address === book.stakeTable) applyEvent(stake, parseEvent(contractInterface("StakeTable"), log));
+  if (log.address === book.leases) {
+    if (leases.newest === 0n) leases.newest = log.skippedLeases ?? 0n;
+    applyLeaseEvent(leases, contractInterface("Leases"), log);
+  } else if (log.address === book.stakeTable) applyEvent(stake, parseEvent(contractInterface("StakeTable"), log));
   else {
     const newest = CommitteeId(BigInt(stake.committees.length));
     applyLightClientEvent(lightClient, contractInterface("L1LightClient"), log, newest);

@@ -75,11 +75,12 @@ function parse(body: unknown): EventFile {
 }
 
 function parseEvent(value: unknown): EventLog {
-  const { blockTime, resumedHeight } = fieldsOf(value);
+  const { blockTime, resumedHeight, skippedLeases } = fieldsOf(value);
   return {
     ...parseLog(value),
     ...(typeof blockTime === "string" && { blockTime: BigInt(blockTime) }),
     ...(typeof resumedHeight === "string" && { resumedHeight: BigInt(resumedHeight) }),
+    ...(typeof skippedLeases === "string" && { skippedLeases: BigInt(skippedLeases) }),
   };
 }
 

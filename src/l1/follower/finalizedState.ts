@@ -4,6 +4,7 @@ import { replaceOwnFile } from "../../base/storage/durableFile.ts";
 import type { Lease } from "../../protocol/Lease.ts";
 import type { Height } from "../../protocol/scalars.ts";
 import { lightClientAt } from "../contracts.ts";
+import { LastHeight } from "../lightClient/lastHeight.ts";
 import { HISTORY_REMEDY, isHistoryGone, L1HistoryError } from "../rpc/history.ts";
 import type { L1Block } from "../rpc/l1Data.ts";
 import { encodeEventFile, readEventFile, type ReadBlock } from "./eventFile.ts";
@@ -18,6 +19,7 @@ import {
   type Reading,
   type ReadingOptions,
 } from "./reading.ts";
+import { rebuildEvents } from "./rebuiltEvents.ts";
 import type { StakeFold } from "./stakeTableFold.ts";
 
 /** How many finalized block hashes are kept in memory: about an hour and a half on Ethereum. */
@@ -45,15 +47,16 @@ export interface LightClient extends Omit<LightClientFold, "resumes"> {
 }
 
 /** Where a reading can start, in the order in which they are tried. */
-const ORIGINS = ["cache", "snapshot", "deployment"] as const;
+const ORIGINS = ["cache", "snapshot", "deployment", "state"] as const;
 type Origin = (typeof ORIGINS)[number];
 
 /**
- * The state of the contracts at the newest finalized L1 block that was read. All of it comes from events, because many L1 nodes
- * keep the state of only the newest blocks.
+ * The state of the contracts at the newest finalized L1 block that was read. It comes from events, because many L1 nodes keep
+ * the state of only the newest blocks. If the old events are gone, it starts from the state of a final block.
  */
 export class FinalizedState {
   readonly #options: FinalizedStateOptions;
+  readonly #lastHeight: LastHeight;
   readonly #hashes = new Map<bigint, Hash>();
   /** The state that callers see. It differs from `#reading` while the latter is catching up. */
   #shown: Reading;
@@ -71,6 +74,12 @@ export class FinalizedState {
   constructor(options: FinalizedStateOptions) {
     this.#options = options;
     this.#shown = emptyReading(options.book);
+    this.#lastHeight = new LastHeight(options.client.provider, options.book.lightClient);
+  }
+
+  /** The height at which the deployment ends, if a retirement is scheduled or complete. */
+  get lastHeight(): Height | undefined {
+    return this.#lastHeight.value;
   }
 
   get block(): Required<ReadBlock> | undefined {
@@ -119,6 +128,7 @@ export class FinalizedState {
     // Reading everything takes many requests, so a failure that persists waits for the next finalized block.
     if (this.#failure?.block === block.hash && this.#failure.isRepeat) throw this.#failure.error;
     this.#trustPeriod ??= await lightClientAt(book.lightClient, client.provider).TRUST_PERIOD();
+    await this.#lastHeight.refresh();
     for (;;) {
       const reading = (this.#reading ??= await this.#nextReading(block));
       try {
@@ -164,8 +174,10 @@ export class FinalizedState {
     for (const origin of ORIGINS.filter((each) => !this.#tried.has(each))) {
       this.#tried.set(origin, undefined);
       if (origin === "deployment") return emptyReading(book);
+      const rebuilt = origin === "state" ? await this.#rebuild(block) : undefined;
+      if (rebuilt !== undefined) return rebuilt;
       const file = origin === "cache" ? cacheFile : snapshotFile;
-      if (file === undefined) continue;
+      if (origin === "state" || file === undefined) continue;
       try {
         const events = await readEventFile(file, book);
         const reading = readingOf(book, events, origin);
@@ -182,6 +194,24 @@ export class FinalizedState {
     this.#tried.clear();
     this.#failure = { block: block.hash, error, isRepeat: this.#failure !== undefined };
     throw error;
+  }
+
+  /** ETH-21. Undefined if the state does not suffice. After any other failure, the next call tries this origin again. */
+  async #rebuild(block: L1Block): Promise<Reading | undefined> {
+    const { book, logger } = this.#options;
+    try {
+      const events = await rebuildEvents(this.#options, block);
+      if (events === undefined) return undefined;
+      logger.warn("the L1 endpoints have dropped old events, so the contracts' state was read instead");
+      return readingOf(book, events, "state");
+    } catch (error) {
+      if (isHistoryGone(error)) {
+        this.#failed("state", error);
+        return undefined;
+      }
+      this.#tried.delete("state");
+      throw error;
+    }
   }
 
   #failed(origin: Origin, error: unknown): void {

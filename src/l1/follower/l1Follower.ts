@@ -7,7 +7,7 @@ import { Serial } from "../../base/runtime/serial.ts";
 import type * as Committee from "../../protocol/Committee.ts";
 import type { Lease } from "../../protocol/Lease.ts";
 import type { AddedLeases } from "../../protocol/Rules.ts";
-import { FIRST_COMMITTEE, NO_COMMITTEE, type CommitteeId } from "../../protocol/scalars.ts";
+import { FIRST_COMMITTEE, NO_COMMITTEE, type CommitteeId, type Height } from "../../protocol/scalars.ts";
 import type { EndpointHealth } from "../rpc/endpoint.ts";
 import { unlessDropped } from "../rpc/history.ts";
 import { isL1Unavailable } from "../rpc/l1Errors.ts";
@@ -109,6 +109,10 @@ export class L1Follower implements L1View {
   checkpoint(): Position | undefined {
     const { lightClient } = this.#state;
     return lightClient && { height: lightClient.height, committee: lightClient.committee };
+  }
+
+  lastHeight(): Height | undefined {
+    return this.#state.lastHeight;
   }
 
   isTrusted(id: CommitteeId): boolean {

@@ -48,6 +48,8 @@ export interface L1View {
   lightClient(): LightClientState;
   /** Undefined until L1 has been read. */
   checkpoint(): Position | undefined;
+  /** The height at which the deployment ends. Undefined unless a retirement is scheduled or complete. */
+  lastHeight?(): Height | undefined;
   /** Whether the light client still trusts a committee. True until L1 has been read. */
   isTrusted(id: CommitteeId): boolean;
   /** The current and future leases of the original contract. */

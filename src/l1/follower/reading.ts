@@ -1,3 +1,4 @@
+import { ZERO_HASH } from "../../base/crypto/hash.ts";
 import { messageOf } from "../../base/runtime/errors.ts";
 import type { Logger } from "../../base/runtime/logger.ts";
 import { Height } from "../../protocol/scalars.ts";
@@ -35,13 +36,17 @@ export function emptyReading(book: AddressBook): Reading {
 }
 
 /** Throws if the file's events are inconsistent. */
-export function readingOf(book: AddressBook, { logs, ...last }: EventFile, origin: "cache" | "snapshot"): Reading {
+export function readingOf(
+  book: AddressBook,
+  { logs, ...last }: EventFile,
+  origin: "cache" | "snapshot" | "state",
+): Reading {
   if (logs.some(({ blockNumber }) => blockNumber > last.number)) {
     throw new EventFileError(`it has events after its last block, ${String(last.number)}`);
   }
   const folds = emptyFolds();
   for (const log of logs) applyLog(folds, book, log);
-  const checked = origin === "cache" ? last.number : undefined;
+  const checked = origin === "snapshot" ? undefined : last.number;
   return { folds, logs: [...logs], next: last.number + 1n, last, checked, isSuspect: false };
 }
 
@@ -111,7 +116,8 @@ export async function keepAhead(
     const ends = `the snapshot ends at L1 block ${String(last.number)}`;
     throw new L1DataError(`${ends}, but the endpoint has finalized only block ${String(block.number)}`);
   }
-  const known = logs.findLast(({ blockNumber }) => blockNumber <= block.number);
+  // Events that were rebuilt from the state may lack their block's hash.
+  const known = logs.findLast(({ blockNumber, blockHash }) => blockNumber <= block.number && blockHash !== ZERO_HASH);
   if (known === undefined) throw behind(last.number, block);
   const same = await unlessDropped(client.blockByNumber(known.blockNumber));
   // A development chain that was restarted is shorter too.

@@ -40,6 +40,7 @@ export function settledL1(l1: L1View, clock: Clock, settleMs: number): L1View {
     committee: (id) => l1.committee(id),
     lightClient: () => l1.lightClient(),
     checkpoint: () => l1.checkpoint(),
+    lastHeight: () => l1.lastHeight?.(),
     isTrusted: (id) => l1.isTrusted(id),
     leases: () => l1.leases(),
     followLeases: (contracts) => l1.followLeases?.(contracts),

@@ -52,6 +52,7 @@ interface CommitteeEntry {
   readonly randomness: Hash;
   readonly createdNumber: bigint;
   readonly createdAt: bigint;
+  /** ETH-21: empty if the committee never took over, and its event is gone. */
   readonly members: readonly MemberEntry[];
 }
 
@@ -164,7 +165,7 @@ function addCommittee(fold: StakeFold, event: Extract<StakeEvent, { kind: "commi
   if (event.id !== expected) {
     throw new L1DataError(`expected committee ${String(expected)} to be created next, but got ${String(event.id)}`);
   }
-  const listed = Committee.decodeMembers(event.members);
+  const listed = event.members.length === 0 && event.createdAt === 0n ? [] : Committee.decodeMembers(event.members);
   if (listed === undefined) throw new L1DataError(`committee ${String(event.id)} has a malformed member list`);
   const members = listed.map(({ validator: member, weight, keyHash }) => {
     const record = fold.keys.get(keyHash);
@@ -198,7 +199,7 @@ export const NO_TRANSPORT_KEY = Uint8Array.of(2, ...new Uint8Array(31));
  */
 export function committeeOf(fold: StakeFold, id: CommitteeId, decode: NetworkDecoder): Committee.Committee | undefined {
   const entry = fold.committees[Number(id) - 1];
-  if (entry === undefined) return undefined;
+  if (entry === undefined || entry.members.length === 0) return undefined;
   const members = entry.members.map(({ validator: member, key, weight }) => {
     const network = decode(validator(fold, member));
     const { transportKey, address } = network ?? { transportKey: NO_TRANSPORT_KEY, address: "" };

@@ -3,7 +3,7 @@ import { messageOf } from "../../base/runtime/errors.ts";
 import * as Committee from "../../protocol/Committee.ts";
 import type { Height } from "../../protocol/scalars.ts";
 import { leasesAt, lightClientAt, stakeTableAt } from "../contracts.ts";
-import { isHistoryGone, unlessDropped } from "../rpc/history.ts";
+import { isHistoryGone, noStateYet, unlessDropped } from "../rpc/history.ts";
 import { L1DataError } from "../rpc/l1Errors.ts";
 import { mapInBatches } from "../rpc/ranges.ts";
 import { applyLog, newestCheckpoint, readEvents, type Deployment, type Folds } from "./contractEvents.ts";
@@ -87,8 +87,7 @@ async function compareAtHead(deployment: Deployment, claim: Claim, headers: bigi
   }
   // Some endpoints serve no state but the very newest.
   return compare("latest").catch((error: unknown) => {
-    // A node that is syncing its state says the same as one that has dropped it, but the events are not at fault.
-    throw isHistoryGone(error) ? new L1DataError(`the L1 endpoints have no state yet: ${messageOf(error)}`) : error;
+    throw noStateYet(error);
   });
 }
 
@@ -168,6 +167,11 @@ async function compareCommittees({ client, book, folds, isForeign, at }: Compari
     const name = `committee ${String(id)}`;
     const committee = committeeOf(folds.stake, id, () => undefined);
     const { createdBlock, commitment } = await table.committee(id, at);
+    // ETH-21: a committee that was passed over may have no members. One that was installed must have them.
+    if (committee === undefined && id < folds.lightClient.committee) {
+      const isInstalled = BigInt(await lightClientAt(book.lightClient, client.provider).fileOf(commitment, at)) !== 0n;
+      if (!isInstalled) return differs(`block of ${name}`, createdNumber, createdBlock);
+    }
     // The commitment covers the members, their weights and keys, and the time.
     if (committee === undefined || Committee.commitment(committee) !== commitment) {
       return `${name} does not match its commitment in the stake table`;

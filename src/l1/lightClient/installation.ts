@@ -87,8 +87,8 @@ export async function readKeyFiles(
 
 /** The layout of a file, see `CommitteeFile.sol`. */
 const SOURCES_AT = 8;
-const KEY_COUNT_AT = 9;
-const KEYS_AT = 110;
+export const KEY_COUNT_AT = 9;
+export const KEYS_AT = 110;
 
 function parseKeyFile(commitment: bigint, account: string, code: string): KeyFile {
   const bytes = fromHex(code);

@@ -52,6 +52,8 @@ export async function proveClient(ask: L1Request, l1Hash: Hash, lightClient: str
     epochShift: part(state, 48n, 32n),
     committee: CommitteeId(part(state, 80n, 32n)),
     isFrozen: part(trust, 160n, 8n) !== 0n,
+    keepsCheckpoints: part(trust, 232n, 8n) !== 0n,
+    isRetired: part(trust, 240n, 8n) !== 0n,
     time: proof.time,
     lastHash: toHash(`0x${last.toString(16).padStart(64, "0")}`),
     proof,
@@ -60,9 +62,15 @@ export async function proveClient(ask: L1Request, l1Hash: Hash, lightClient: str
 
 const NO_CHECKPOINT: Checkpoint.Checkpoint = { blockHash: ZERO_HASH, history: ZERO_HASH, height: Height(0n) };
 
-/** `latest` is L1's latest checkpoint. It is not needed if L1's client is frozen. */
-export function adoptArguments({ proof, lastHash, isFrozen }: ProvenClient, latest = NO_CHECKPOINT): AdoptArguments {
-  if (!isFrozen && Checkpoint.hash(latest) !== lastHash) {
+/** Whether `adopt` copies L1's latest checkpoint. It does not if L1's client is frozen, unless that has retired. */
+export function needsCheckpoint({ isFrozen, isRetired }: Standing): boolean {
+  return !isFrozen || isRetired === true;
+}
+
+/** `latest` is L1's latest checkpoint. See `needsCheckpoint`. */
+export function adoptArguments(proven: ProvenClient, latest = NO_CHECKPOINT): AdoptArguments {
+  const { proof, lastHash } = proven;
+  if (needsCheckpoint(proven) && Checkpoint.hash(latest) !== lastHash) {
     throw new L1DataError(`the block at height ${String(latest.height)} is not L1's latest checkpoint`);
   }
   const [state, trust, last] = proof.slots.map((slot) => slot.proof);

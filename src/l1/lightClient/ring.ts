@@ -42,6 +42,8 @@ export interface Ring {
 export function ringReader(provider: Provider, lightClient: string, deployedAtBlock: number): () => Promise<Ring> {
   const client = new Contract(lightClient, LIGHT_CLIENT_VIEWS, provider);
   let known: { readonly newest: string; readonly kept: Ring["kept"] } | undefined;
+  const checkpointAt = (position: bigint): Promise<string> =>
+    client.getFunction("checkpointAt").staticCall(position).then(String);
 
   async function search(): Promise<Ring["kept"]> {
     const to = await provider.getBlockNumber();
@@ -55,15 +57,21 @@ export function ringReader(provider: Provider, lightClient: string, deployedAtBl
       isRangeTooLarge: (error) => isHistoryGone(error) || isRangeTooLarge(error),
     });
     const kept: StoredCheckpoint[] = [];
-    let seen = 0;
+    let [seen, hasFrozen] = [0, false];
     try {
       for await (const { found } of pages) {
         for (const { topics, data } of found.toReversed()) {
-          // A freeze deletes all checkpoints.
-          if (topics[0] === FROZE) return kept;
+          if (topics[0] === FROZE) {
+            hasFrozen = true;
+            continue;
+          }
           const entry = { height: Height(BigInt(topics[1] ?? 0)), position: BigInt(data) };
           // An older entry at this position was replaced.
-          if (kept.every(({ position }) => position !== entry.position)) kept.push(entry);
+          if (kept.every(({ position }) => position !== entry.position)) {
+            // A freeze deletes all checkpoints, unless it is for a stall.
+            if (hasFrozen && BigInt(await checkpointAt(entry.position)) === 0n) return kept;
+            kept.push(entry);
+          }
           if (++seen === RING_SIZE) return kept;
         }
       }
@@ -77,7 +85,7 @@ export function ringReader(provider: Provider, lightClient: string, deployedAtBl
   return async () => {
     const time = await readRingTime(provider, lightClient);
     const position = (time.keptAt / time.interval) % BigInt(RING_SIZE);
-    const newest = String(await client.getFunction("checkpointAt").staticCall(position));
+    const newest = await checkpointAt(position);
     if (BigInt(newest) === 0n) return { time, kept: [] };
     if (known?.newest === newest) return { time, kept: known.kept };
     const kept = await search();

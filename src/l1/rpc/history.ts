@@ -1,3 +1,4 @@
+import { messageOf } from "../../base/runtime/errors.ts";
 import { L1DataError, L1UnavailableError } from "./l1Errors.ts";
 
 /** What helps anybody whose endpoint has dropped history. */
@@ -23,16 +24,31 @@ export function isHistoryGone(error: unknown): boolean {
   if (error instanceof L1UnavailableError) {
     return error.failures.some(({ fault, reason }) => fault === "lacks" && saysDropped(reason));
   }
-  // ethers puts the node's error in `error`, in `info.error`, or in `info.responseBody` if the response had an HTTP error status.
+  const { said, message } = answerIn(error);
+  return said instanceof L1UnavailableError ? isHistoryGone(said) : saysDropped(message);
+}
+
+/** Whether the endpoint said that a call reverted. Many leave out the data if there is none. */
+export function saysReverted(error: unknown): boolean {
+  const { said, message } = answerIn(error);
+  return !(said instanceof L1UnavailableError) && /revert|vm (exception|execution error)|evm error/i.test(message);
+}
+
+/** ethers puts the node's error in `error`, in `info.error`, or in `info.responseBody` if the response had an HTTP error status. */
+function answerIn(error: unknown): { readonly said: unknown; readonly message: string } {
   const info = fieldOf(error, "info");
   const said = fieldOf(error, "error") ?? fieldOf(info, "error");
-  if (said instanceof L1UnavailableError) return isHistoryGone(said);
   const message = fieldOf(said, "message") ?? fieldOf(info, "responseBody");
-  return typeof message === "string" && saysDropped(message);
+  return { said, message: typeof message === "string" ? message : "" };
 }
 
 function fieldOf(value: unknown, name: string): unknown {
   return typeof value === "object" && value !== null ? Reflect.get(value, name) : undefined;
+}
+
+/** Translates a failure to read the newest state. A node that is syncing it says the same as one that has dropped it. */
+export function noStateYet(error: unknown): unknown {
+  return isHistoryGone(error) ? new L1DataError(`the L1 endpoints have no state yet: ${messageOf(error)}`) : error;
 }
 
 /** Resolves to undefined if the endpoints have dropped what was asked for. */

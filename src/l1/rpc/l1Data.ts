@@ -34,6 +34,8 @@ export interface EventLog extends L1Log {
   readonly blockTime?: bigint;
   /** Height of the block from which a `ResumeApplied` continues. */
   readonly resumedHeight?: bigint;
+  /** ETH-21: for a `Leased` that was rebuilt from the state, the number of older leases that were left out. */
+  readonly skippedLeases?: bigint;
 }
 
 type Fields = Readonly<Record<string, unknown>>;

@@ -1,5 +1,7 @@
+import { mapInBatches } from "../rpc/ranges.ts";
+import { readTicketSlashed } from "./notices.ts";
 import type { OwnedSearch } from "./ownedSearch.ts";
-import type { Delegation, Funds, Holdings } from "./stakeData.ts";
+import type { Delegation, Funds, Holdings, Ticket } from "./stakeData.ts";
 import { worthOf } from "./stakeRules.ts";
 import type { StakeSource } from "./stakeSource.ts";
 import { readListed } from "./validators.ts";
@@ -14,6 +16,15 @@ export async function readFunds(
     token.allowance(owner, network.stakeTable, { blockTag }),
   ]);
   return { balance, approved };
+}
+
+/** Adds whether a ticket pays its validator's penalty. One from before the slashed key was seated does not. */
+export async function withLiability(
+  { provider, network }: StakeSource,
+  ticket: Ticket,
+  blockTag: number | "latest",
+): Promise<Ticket> {
+  return { ...ticket, isSlashed: await readTicketSlashed(provider, network.stakeTable, ticket.number, blockTag) };
 }
 
 /** Values what `search` finds for an account at a block. */
@@ -38,7 +49,10 @@ export async function readHoldings(
     balance,
     approved,
     ether,
-    tickets,
+    tickets: await mapInBatches(tickets, async (ticket) => {
+      const isSuspect = involved.some(({ id, slashedAtMs }) => id === ticket.id && slashedAtMs !== undefined);
+      return isSuspect ? withLiability(source, ticket, blockTag) : ticket;
+    }),
     delegations: delegations.filter(({ shares }) => shares > 0n),
     rewards: paidIn && delegations.reduce((sum, { rewards = 0n }) => sum + rewards, 0n),
     validators: involved,

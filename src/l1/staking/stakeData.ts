@@ -63,6 +63,8 @@ export interface Ticket {
   readonly amount: bigint;
   readonly openedAtMs: number;
   readonly unlockAtMs: number;
+  /** Whether it pays its validator's penalty. The contracts of release 0.1.0 do not say. */
+  readonly isSlashed?: boolean | undefined;
 }
 
 export interface Funds {

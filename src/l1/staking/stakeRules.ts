@@ -59,18 +59,22 @@ export type Yields = Readonly<Record<number, number>>;
 
 /**
  * Extrapolates the last payouts to a year. Undefined before the second one, because the first can cover any number of days. All
- * validators with a seat have the same yield before commission. Their own history would be misleading: an operator could reward
+ * validators with a seat have the same yield before commission and `withheld` pay. Their own history would be misleading: an operator could reward
  * its own pool, or withdraw its stake after a reward, to reach the top of the list at no cost.
  */
-export function yieldsOf([first, ...later]: readonly Payout[], validators: readonly Validator[]): Yields | undefined {
+export function yieldsOf(
+  [first, ...later]: readonly Payout[],
+  validators: readonly Validator[],
+  withheld: ReadonlyMap<number, number> = new Map(),
+): Yields | undefined {
   const last = later.at(-1);
   if (first === undefined || last === undefined) return undefined;
   const paid = later.reduce((sum, { amount }) => sum + amount, 0n);
-  const staked = validators.reduce((sum, { hasSeat, stake }) => (hasSeat ? sum + stake : sum), 1n);
+  const earned = ({ id, hasSeat }: Validator): number => (hasSeat ? 1 - (withheld.get(id) ?? 0) : 0);
+  const points = (validator: Validator): bigint => BigInt(Math.round(earned(validator) * Number(BASIS_POINTS)));
+  const staked = validators.reduce((sum, each) => sum + (each.stake * points(each)) / BASIS_POINTS, 1n);
   const yearly = (Number((paid * WAD) / staked) / Number(WAD)) * (365 / (last.day - first.day));
-  return Object.fromEntries(
-    validators.map(({ id, hasSeat, commission }) => [id, hasSeat ? yearly * (1 - commission) : 0]),
-  );
+  return Object.fromEntries(validators.map((each) => [each.id, yearly * earned(each) * (1 - each.commission)]));
 }
 
 export interface Due {
@@ -87,7 +91,7 @@ export interface Due {
 export function dueOf(ticket: Ticket, validator: Validator | undefined, terms: Terms, nowMs: number): Due {
   const { amount, unlockAtMs: fromMs, openedAtMs } = ticket;
   const slashedAtMs = validator?.slashedAtMs;
-  const isHit = slashedAtMs !== undefined && openedAtMs <= slashedAtMs && slashedAtMs < fromMs;
+  const isHit = slashedAtMs !== undefined && (ticket.isSlashed ?? (openedAtMs <= slashedAtMs && slashedAtMs < fromMs));
   if (validator === undefined || !isHit) return { amount, least: amount, fromMs, isOpen: false };
   const left = amount - cut(amount, validator.penalty);
   if (validator.isSettled) return { amount: left, least: left, fromMs, isOpen: false };

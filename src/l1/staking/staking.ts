@@ -1,7 +1,8 @@
 import { atOneBlock } from "../rpc/atOneBlock.ts";
 import type { Gap } from "../rpc/pastEvents.ts";
 import { cached } from "./cached.ts";
-import { readFunds, readHoldings } from "./holdings.ts";
+import { readFunds, readHoldings, withLiability } from "./holdings.ts";
+import { readLastHeight, readNotices, type Notices } from "./notices.ts";
 import { OwnedSearch, readTicket } from "./ownedSearch.ts";
 import type { Funds, Holdings, Terms, Ticket, Validator } from "./stakeData.ts";
 import type { Yields } from "./stakeRules.ts";
@@ -25,12 +26,15 @@ export function staking(source: StakeSource) {
   const estimate = cached(YIELDS_MS, () => estimateYields(source));
   return {
     terms: (): Promise<Terms> => terms.read(),
+    /** The height at which the deployment ends, or null. */
+    lastHeight: (): Promise<bigint | null> => readLastHeight(provider, source.network.lightClient),
 
     validators: (): Promise<readonly Validator[]> => readValidators(source),
     unlisted: (): Promise<number> => countUnlisted(source),
     listed: (ids: readonly number[], blockTag: number | "latest"): Promise<readonly Validator[]> =>
       readListed(source, ids, blockTag),
     validator: async (id: number): Promise<Validator | undefined> => (await readListed(source, [id], "latest"))[0],
+    notices: (id: number): Promise<Notices> => readNotices(provider, source.network.stakeTable, id),
     names: cached(NAMES_MS, () => readNames(source)),
     record: (id: number): Promise<ValidatorRecord> =>
       atOneBlock(provider, (blockTag) => readRecord(source, id, blockTag)),
@@ -44,6 +48,9 @@ export function staking(source: StakeSource) {
     holdings: (owner: string): Promise<Holdings> =>
       atOneBlock(provider, (blockTag) => readHoldings(source, search, owner, blockTag)),
     /** Undefined if the ticket was paid, or never existed. */
-    ticket: (number: bigint): Promise<Ticket | undefined> => readTicket(source, number, "latest"),
+    ticket: async (number: bigint): Promise<Ticket | undefined> => {
+      const found = await readTicket(source, number, "latest");
+      return found && withLiability(source, found, "latest");
+    },
   };
 }

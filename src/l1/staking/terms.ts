@@ -1,5 +1,6 @@
 import { systemClock } from "../../base/runtime/clock.ts";
 import { immutablesOf } from "../deployment/deployedCode.ts";
+import { releasedCode } from "../deployment/releasedCode.ts";
 import { atOneBlock } from "../rpc/atOneBlock.ts";
 import { L1DataError } from "../rpc/l1Errors.ts";
 import { cached } from "./cached.ts";
@@ -65,9 +66,11 @@ async function highestAt({ provider, contracts }: StakeSource, blockTag: number)
   return block === null ? undefined : { atMs: block.timestamp * 1_000, penalty };
 }
 
-/** The penalty cap at the launch. It has no getter, so it is read from the code. Undefined for another version's code. */
+/** The penalty cap at the launch. It has no getter, so it is read from the code. Undefined for unknown code. */
 async function highestAtLaunch({ provider, network, stakeTableCode }: StakeSource): Promise<Highest | undefined> {
-  const values = stakeTableCode && immutablesOf(await provider.getCode(network.stakeTable), stakeTableCode);
+  if (stakeTableCode === undefined) return undefined;
+  const [code, released] = [await provider.getCode(network.stakeTable), releasedCode("StakeTable")];
+  const values = immutablesOf(code, stakeTableCode) ?? (released && immutablesOf(code, released.deployed));
   const [launchedAt, penalty] = [values?.get("LAUNCHED_AT"), values?.get("LAUNCH_PENALTY")];
   if (launchedAt === undefined || penalty === undefined) return undefined;
   return { atMs: Number(launchedAt) * 1_000, penalty };

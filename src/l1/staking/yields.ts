@@ -1,6 +1,7 @@
 import { Interface, toBeHex } from "ethers";
 
 import { DROPPED, readPastEvents, type Gap } from "../rpc/pastEvents.ts";
+import { readWithheld } from "./notices.ts";
 import { yieldsOf, type Yields } from "./stakeRules.ts";
 import type { StakeSource } from "./stakeSource.ts";
 import { readValidators } from "./validators.ts";
@@ -31,7 +32,10 @@ export async function estimateYields(source: StakeSource): Promise<YieldEstimate
     const { day, paid: amount } = PAID.parseLog(log)?.args.toObject() ?? {};
     return { day: Number(day), amount: BigInt(String(amount)) };
   });
-  return { yields: yieldsOf(payouts, await readValidators(source)), gap: undefined };
+  const validators = await readValidators(source);
+  const seated = validators.filter(({ hasSeat }) => hasSeat).map(({ id }) => id);
+  const withheld = await readWithheld(provider, network.stakeTable, seated);
+  return { yields: yieldsOf(payouts, validators, withheld), gap: undefined };
 }
 
 /**
