@@ -13,6 +13,7 @@ import type { ClientSources, ScheduledDuty } from "./duties/duty.ts";
 import type { CheckedSigner } from "./keys/checkedSigner.ts";
 import { signerForRemote } from "./keys/openSigner.ts";
 import { askForProofs } from "./l1/askForProofs.ts";
+import { createAttendanceReader } from "./l1/attendanceReader.ts";
 import { classifyRevert } from "./l1/contractErrors.ts";
 import { watchHeads, type HeadHints } from "./l1/headHints.ts";
 import { createPostedBlocks, type PostedBlocks } from "./l1/postedBlock.ts";
@@ -65,6 +66,7 @@ export const CALLED_CONTRACTS = [
   "Slasher",
   "Outages",
   "Leases",
+  "Attendance",
 ] as const;
 
 /** Creates the ports of the L1 relayer. */
@@ -96,7 +98,8 @@ export function createPorts(config: RelayerConfig, signer: CheckedSigner, clock:
     posted: [createPostedBlocks(l1Client, book)],
     freezes: [],
     queue: queueName(signer.address),
-    createDuties: (sources) => createDuties({ ...sources, l1 }),
+    createDuties: (sources) =>
+      createDuties({ ...sources, l1, attendance: createAttendanceReader(book, l1Client.provider) }),
     watchHeads: (onHead) => watchHeads({ urls: config.l1WsUrls ?? [], clock, logger, onHead }),
   };
 }

@@ -235,10 +235,15 @@ export const TABLE = {
     default: "",
     secret: true,
   },
-  rotate: { env: "CREMA_ROTATE", description: "create new committees", parse: flag, default: "true" },
+  rotate: {
+    env: "CREMA_ROTATE",
+    description: "create new committees, and free dead seats",
+    parse: flag,
+    default: "true",
+  },
   pay: {
     env: "CREMA_PAY",
-    description: "pay the committee for leased bandwidth, once a day",
+    description: "prove attendance, and pay the committee for leased bandwidth, once a day",
     parse: flag,
     default: "true",
   },
@@ -393,14 +398,20 @@ export function readRelayerConfig(sources: Sources): RelayerConfig {
 }
 
 /** Describes the settings that are allowed, but probably wrong. */
-export function warningsAbout({ web3signerUrl, remoteClients }: RelayerConfig): readonly string[] {
+export function warningsAbout({ web3signerUrl, remoteClients, postEverySeconds }: RelayerConfig): readonly string[] {
   const shareSigner = "has no web3signerUrl, so it uses L1's signer, but Web3Signer signs only for its own --chain-id";
-  return remoteClients.flatMap((remote, index) =>
+  const ofSigners = remoteClients.flatMap((remote, index) =>
     web3signerUrl !== null && remote.web3signerUrl === null
       ? [`entry ${String(index + 1)} of remoteClients ${shareSigner}`]
       : [],
   );
+  const rare =
+    "postEverySeconds is above six hours. If no other relayer posts more often, one late transaction can count as an outage";
+  return postEverySeconds > POST_SECONDS_SAFE ? [...ofSigners, rare] : ofSigners;
 }
+
+/** OUTAGE-1: a quarter of the time after which anyone can record an outage. */
+const POST_SECONDS_SAFE = 6 * 3_600;
 
 /** The path under which a proxy serves the relayer, such as `/relayer`. Empty if there is none. */
 export function pathPrefixOf({ httpUrl: url }: RelayerConfig): string {

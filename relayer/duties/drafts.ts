@@ -14,7 +14,9 @@ export const PRIORITY = {
   rotate: 6,
   outage: 7,
   settle: 8,
+  totals: 8,
   pay: 9,
+  unseat: 10,
 } as const;
 
 /** A draft without a bound of its own. `withinBlock` replaces it. */

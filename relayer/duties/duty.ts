@@ -3,6 +3,7 @@ import type { AddressBook } from "../../src/l1/deployment/addressBook.ts";
 import type { Domain } from "../../src/protocol/Domain.ts";
 import type { FinalizedHeader } from "../../src/protocol/lightclient/finalizedHeader.ts";
 import type { CommitteeId } from "../../src/protocol/scalars.ts";
+import type { AttendanceReader } from "../l1/attendanceReader.ts";
 import type { PostedBlocks } from "../l1/postedBlock.ts";
 import type { PostedFreeze } from "../l1/postedFreeze.ts";
 import type { ClientReader, ClientState, Head, L1Reader } from "../l1/reader.ts";
@@ -64,6 +65,7 @@ export interface ClientSources {
 /** The inputs of duties that run only on L1. */
 export interface Sources extends ClientSources {
   readonly l1: L1Reader;
+  readonly attendance: AttendanceReader;
 }
 
 /** Returns the calls that L1 needs now. Returning the same call in every round is safe: intents are deduplicated. */

@@ -2,6 +2,7 @@ import type { Hash } from "../../src/base/crypto/hash.ts";
 import {
   adoptArguments,
   learnArguments,
+  needsCheckpoint,
   proveClient,
   type ProvenClient,
 } from "../../src/l1/lightClient/remoteLightClient.ts";
@@ -45,7 +46,7 @@ export function isLeftBehind(
   isOwnHalted: boolean,
 ): boolean {
   const isSameRun = !l1.isFrozen && l1.epochShift === own.epochShift && l1.height > own.height;
-  return shouldAdopt(own, l1) && (isOwnHalted || !isSameRun);
+  return shouldAdopt(own, l1) && (isOwnHalted || !isSameRun || l1.isRetired === true);
 }
 
 /** HOUSE-9 and HOUSE-10: proves L1's committees to another chain, and what L1 decided after a freeze or a halt. */
@@ -59,8 +60,9 @@ export function createFollow(installation: Installation, l1: FollowSources): Cli
       return [];
     }
     const isBehind = isLeftBehind(own, onL1, isHalted(state.client, state.head.time));
-    const needed = new Set([state.newestCommittee, ...(isBehind && !onL1.isFrozen ? [onL1.committee] : [])]);
-    for (const id of await nextCommittee(state, sources)) needed.add(id);
+    const needed = new Set(isBehind && takesOver(own, onL1) ? [onL1.committee] : []);
+    if (onL1.isRetired !== true)
+      for (const id of [state.newestCommittee, ...(await nextCommittee(state, sources))]) needed.add(id);
     const unknown = await missing([...needed], remote);
     if (unknown.length === 0 && !isBehind) return [];
 
@@ -73,6 +75,11 @@ export function createFollow(installation: Installation, l1: FollowSources): Cli
     if (isBehind) drafts.push(...(await adopt(own, onL1, block, { l1, installation, state, sources })));
     return drafts;
   };
+}
+
+/** Whether `adopt` installs L1's committee. A client of release 0.1.0 does not see a retirement, so it still does then. */
+function takesOver(own: Standing, l1: Standing): boolean {
+  return !l1.isFrozen && !(l1.isRetired === true && own.isRetired === false);
 }
 
 /** The committee that the client's next handover names. After an outage of the relayer, it need not be the newest. */
@@ -127,16 +134,22 @@ async function adopt(
 ): Promise<readonly Draft[]> {
   const { contracts, isOpen } = sources;
   if (isOpen("adopt")) return [];
-  if (!onL1.isFrozen) {
+  if (takesOver(own, onL1)) {
     const { drafts, isComplete } = await installation.of([onL1.committee], sources);
     if (!isComplete) return drafts;
   }
   const proven = await proveClient(l1.ask, block, l1.lightClient);
-  const latest = proven.isFrozen ? undefined : await findCheckpoint(proven, state, sources);
+  const latest = needsCheckpoint(proven) ? await findCheckpoint(proven, state, sources) : undefined;
   // L1 has changed since that block, so a newer one has to be noted.
-  const isOld = proven.isFrozen ? !onL1.isFrozen : latest === undefined || proven.committee !== onL1.committee;
+  const hasChanged = needsCheckpoint(proven)
+    ? latest === undefined || proven.committee !== onL1.committee
+    : !onL1.isFrozen;
+  const isOld = hasChanged || (onL1.isRetired === true && proven.isRetired !== true);
   if (isOld || !shouldAdopt(own, proven)) return noteOnce(onL1.number, sources);
   const data = encodeCall("RemoteLightClient", "adopt", adoptArguments(proven, latest));
+  // REMOTE-3: only a recent block can lift a freeze, or bring a resume.
+  const outcome = await sources.preflight(contracts.lightClient, data);
+  if (outcome.kind === "refused" && outcome.name === "LightClientL1BlockTooOld") return noteOnce(onL1.number, sources);
   const label = `adopt-${proven.epochShift.toString()}-${proven.height.toString()}`;
   return [{ ...standalone(label, contracts.lightClient, data, "adopt"), group: "adopt", rank: proven.time }];
 }

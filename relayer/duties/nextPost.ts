@@ -25,8 +25,8 @@ export type Post =
   | { readonly kind: "none"; readonly reason: string };
 
 /**
- * POST-1: chooses the final block to post next. A handover to another committee has priority and is posted immediately.
- * Otherwise only the newest block is posted, once the policy says that it is due.
+ * POST-1: chooses the final block to post next. A handover to another committee has priority and is posted immediately,
+ * and so is a deployment's last block. Otherwise only the newest block is posted, once the policy says that it is due.
  */
 export function nextPost(client: ClientState, offer: Offer, policy: PostPolicy, l1Seconds: bigint): Post {
   if (isHalted(client, l1Seconds)) {
@@ -43,6 +43,7 @@ export function nextPost(client: ClientState, offer: Offer, policy: PostPolicy, 
   if (header.committee !== installed) {
     return { kind: "none", reason: `no node serves the handover of committee ${installed.toString()}` };
   }
+  if (header.height === client.lastHeight) return { kind: "handover", finalized: offer.newest, urgentAtMs };
   if (!isDue(client, header.height, policy, l1Seconds)) return { kind: "none", reason: "not due" };
   return { kind: "advance", finalized: offer.newest, urgentAtMs };
 }

@@ -33,7 +33,7 @@ export function isOutage({ client, latest, finalizedHeight, head, recordedUpTo }
 }
 
 /** HOUSE-6: records an outage, so that rollups can continue with their L1 entries. */
-export const recordOutage: Duty = async ({ client, head, final }, { l1, nodes, contracts, policy }) => {
+export const recordOutage: Duty = async ({ client, head, final }, { l1, nodes, contracts, policy, preflight }) => {
   const [newest] = final;
   if (!policy.recordOutages || newest === undefined) return [];
   const latest = (await ancestorOf(newest.header, client.height, nodes))?.header;
@@ -41,5 +41,7 @@ export const recordOutage: Duty = async ({ client, head, final }, { l1, nodes, c
   const recordedUpTo = await l1.outageAfter(Header.hash(latest));
   if (!isOutage({ client, latest, finalizedHeight: newest.header.height, head, recordedUpTo })) return [];
   const data = encodeCall("Outages", "record", [Checkpoint.of(latest), latest]);
+  // OUTAGE-1: an anchor must also be old by the clock, which only the contract can estimate.
+  if ((await preflight(contracts.outages, data)).kind === "refused") return [];
   return [standalone(`outage-${secondsToDay(head.time).toString()}`, contracts.outages, data, "outage")];
 };

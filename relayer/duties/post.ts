@@ -23,7 +23,12 @@ export async function decidePost(
     isAdvanceAsked,
   }: Pick<ClientSources, "nodes" | "policy" | "hasLastFailed" | "isAdvanceAsked">,
 ): Promise<Post> {
-  const [newest] = final;
+  const { lastHeight } = client;
+  const [highest] = final;
+  // END-5: nodes of release 0.1.0 go on beyond the last block, and no chain may get those blocks.
+  const isBeyond = lastHeight !== undefined && highest !== undefined && highest.header.height > lastHeight;
+  if (isBeyond && client.height >= lastHeight) return { kind: "none", reason: "the last block is posted" };
+  const [newest] = isBeyond ? await nodes.finalizedAt(lastHeight) : final;
   if (newest === undefined) return { kind: "none", reason: "no node has a final block" };
   const { committee: installed } = client;
   const { header } = newest;

@@ -2,8 +2,9 @@ import { secondsToDay } from "../l1/reader.ts";
 import { standalone, type Draft } from "./drafts.ts";
 import type { Duty } from "./duty.ts";
 import { committeeArguments, encodeCall } from "./encode.ts";
+import type { LeaseContracts } from "./leaseContracts.ts";
 
-/** HOUSE-2: creates the next committee when the contract allows it: daily, and immediately after a slash. */
+/** HOUSE-2: creates the next committee when the contract allows it: daily, and immediately after a slash or a freeze. */
 export const rotate: Duty = async ({ newestCommittee }, { policy, contracts, preflight }) => {
   const data = encodeCall("StakeTable", "rotate");
   if (!policy.rotate || (await preflight(contracts.stakeTable, data)).kind === "refused") return [];
@@ -22,11 +23,28 @@ export const settle: Duty = async ({ head }, { l1, stake, contracts }) => {
   return drafts;
 };
 
-/** HOUSE-7: pays the committee for leased bandwidth. */
-export const pay: Duty = async ({ head, newestCommittee }, { l1, stake, contracts, policy, preflight }) => {
-  const committee = stake.committee(newestCommittee);
-  if (!policy.pay || committee === undefined || !(await l1.hasUnclaimedPay(head.time))) return [];
-  const data = encodeCall("Leases", "pay", committeeArguments(committee));
-  if ((await preflight(contracts.leases, data)).kind === "refused") return [];
-  return [standalone(`pay-${secondsToDay(head.time).toString()}`, contracts.leases, data, "pay")];
-};
+/** HOUSE-7: pays the committee for leased bandwidth, from each contract. L1 may want to wait for totals (WORK-4). */
+export function createPay(leases: LeaseContracts): Duty {
+  return async (state, sources) => {
+    const { l1, stake, policy, preflight } = sources;
+    const { time } = state.head;
+    const committee = stake.committee(state.newestCommittee);
+    if (!policy.pay || committee === undefined) return [];
+    const drafts: Draft[] = [];
+    for (const { number, address } of await leases.all(state, sources)) {
+      // The rules may name a wrong address, which must not hold up the other contracts.
+      const isDue = await l1.hasUnclaimedPay(address, time).catch((error: unknown) => {
+        if (number === 0) throw error;
+        sources.logger.warn("cannot read a Leases contract that the rules name", { number, address, error });
+        return false;
+      });
+      if (!isDue) continue;
+      const data = encodeCall("Leases", "pay", committeeArguments(committee));
+      if ((await preflight(address, data)).kind === "refused") continue;
+      // A day's totals can arrive after the older days were paid, and then the same call is needed again.
+      const paid = await l1.paidUpTo(address);
+      drafts.push(standalone(`pay-${String(secondsToDay(time))}-${String(paid)}`, address, data, "pay"));
+    }
+    return drafts;
+  };
+}

@@ -16,6 +16,13 @@ const ALREADY_DONE: ReadonlySet<string> = new Set([
   "SlasherNobodySlashed",
   "OutagesNone",
   "LeasesNothingToPay",
+  "AttendanceAlreadyBegun",
+  "AttendanceCommitteeNotNewer",
+  "AttendanceNotSilent",
+  // Nothing can be done about these calls any more, and the next round drafts whatever is still needed.
+  "LightClientEnded",
+  "LightClientAboveLastHeight",
+  "LightClientL1BlockTooOld",
 ]);
 
 /** Errors that clear up with time or after another transaction. All other errors are permanent. */
@@ -29,6 +36,7 @@ const RETRY: ReadonlySet<string> = new Set([
   "StakeTableBlockHasCommittee",
   "StakeTableMembersTooFew",
   "StakeTableStakeTooLow",
+  "LeasesAwaitingTotals",
 ]);
 
 /** Decodes revert data with the given ABIs and classifies the error. Unknown errors are permanent. */

@@ -6,6 +6,7 @@ import type { AddressBook } from "../../src/l1/deployment/addressBook.ts";
 import { readKeyFiles, type KeyFile } from "../../src/l1/lightClient/installation.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import type { Standing } from "../../src/protocol/lightclient/adoption.ts";
+import { LATEST_POSITION } from "../../src/protocol/lightclient/checkpoint.ts";
 import type { Resume } from "../../src/protocol/Resume.ts";
 import { CommitteeId, Epoch, FIRST_COMMITTEE, Height } from "../../src/protocol/scalars.ts";
 import type { StakeState } from "./stakeState.ts";
@@ -30,6 +31,9 @@ export interface ClientState {
   readonly trustedUntil: bigint;
   readonly freshAt: bigint;
   readonly frozen: boolean;
+  /** The height at which the deployment ends, if L1 has set one. */
+  readonly lastHeight?: Height | undefined;
+  readonly isRetired?: boolean | undefined;
 }
 
 /** Whether a client accepts no blocks until it is resumed. */
@@ -69,11 +73,13 @@ export interface L1Reader extends ClientReader {
   pendingResume(): Promise<PendingResume>;
   /** The L1 block up to which an outage after this block was recorded; 0 if there was none. */
   outageAfter(block: Hash): Promise<bigint>;
-  /** Whether the committee has unclaimed earnings at `time` (in seconds). */
-  hasUnclaimedPay(time: bigint): Promise<boolean>;
+  /** The last day that a `Leases` contract has settled. */
+  paidUpTo(leases: string): Promise<bigint>;
+  /** Whether the committee has unclaimed earnings in a `Leases` contract at `time` (in seconds). */
+  hasUnclaimedPay(leases: string, time: bigint): Promise<boolean>;
 }
 
-type AnyLightClient = Pick<L1LightClient, "state" | "isFrozen" | "EPOCH_LENGTH">;
+type AnyLightClient = Pick<L1LightClient, "state" | "isFrozen" | "checkpointAt" | "EPOCH_LENGTH">;
 
 /** Reads the state that `shouldAdopt` compares. The committee is 0 before the first `advance`. */
 export async function readStanding(lightClient: AnyLightClient): Promise<Standing> {
@@ -81,7 +87,9 @@ export async function readStanding(lightClient: AnyLightClient): Promise<Standin
     lightClient.state(),
     lightClient.isFrozen(),
   ]);
-  return { epochShift, isFrozen, committee: CommitteeId(committee), height: Height(height) };
+  // FINAL-7: only a stall leaves the latest checkpoint in place.
+  const keepsCheckpoints = isFrozen && BigInt(await lightClient.checkpointAt(LATEST_POSITION)) !== 0n;
+  return { epochShift, isFrozen, keepsCheckpoints, committee: CommitteeId(committee), height: Height(height) };
 }
 
 /** `first` supplies the trusted committee and its expiry if the client has not advanced yet. */
@@ -104,10 +112,20 @@ export async function readHead(provider: Provider, block: bigint | "latest" = "l
   return { number: BigInt(found.number), time: BigInt(found.timestamp), gasLimit: found.gasLimit };
 }
 
-export function createL1Reader(book: AddressBook, provider: Provider, stake?: Pick<StakeState, "committee">): L1Reader {
+export function createL1Reader(
+  book: AddressBook,
+  provider: Provider,
+  stake?: Pick<StakeState, "committee" | "lastHeight">,
+): L1Reader {
   const lightClient = lightClientAt(book.lightClient, provider);
   const stakeTable = stakeTableAt(book.stakeTable, provider);
-  const [outages, leases] = [outagesAt(book.outages, provider), leasesAt(book.leases, provider)];
+  const outages = outagesAt(book.outages, provider);
+
+  /** END-1: the client retires when it reaches the last height. */
+  function withEnd<T extends { readonly height: Height }>(state: T): T & Pick<ClientState, "lastHeight" | "isRetired"> {
+    const lastHeight = stake?.lastHeight();
+    return lastHeight === undefined ? state : { ...state, lastHeight, isRetired: state.height >= lastHeight };
+  }
 
   /** The first committee takes over with the first `advance`, but its trust period starts at its creation. */
   async function first(): Promise<Pick<ClientState, "committee" | "trustedUntil">> {
@@ -120,8 +138,8 @@ export function createL1Reader(book: AddressBook, provider: Provider, stake?: Pi
 
   return {
     head: () => readHead(provider),
-    client: () => readClientState(lightClient, first),
-    standing: () => readStanding(lightClient),
+    client: async () => withEnd(await readClientState(lightClient, first)),
+    standing: async () => withEnd(await readStanding(lightClient)),
     newestCommittee: async () => CommitteeId(await stakeTable.committeeCount()),
     fileOf: async (committee) => {
       const account = await lightClient.fileOf(Committee.commitment(committee));
@@ -140,7 +158,9 @@ export function createL1Reader(book: AddressBook, provider: Provider, stake?: Pi
       return { epoch: Epoch(epoch), committee: CommitteeId(committee), applicableAt };
     },
     outageAfter: (block) => outages.l1NumberAfter(block),
-    hasUnclaimedPay: async (time) => {
+    paidUpTo: (address) => leasesAt(address, provider).paidUpTo(),
+    hasUnclaimedPay: async (address, time) => {
+      const leases = leasesAt(address, provider);
       const lastDay = secondsToDay(time) - 1n;
       const paidUpTo = await leases.paidUpTo();
       const days = Array.from({ length: PAID_DAYS }, (_, back) => lastDay - BigInt(back));

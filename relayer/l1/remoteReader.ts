@@ -5,6 +5,7 @@ import type { RemoteBook } from "../../src/l1/deployment/addressBook.ts";
 import { readKeyFiles } from "../../src/l1/lightClient/installation.ts";
 import { unlessDropped } from "../../src/l1/rpc/history.ts";
 import type { L1Client } from "../../src/l1/rpc/l1Client.ts";
+import { unlessReleased } from "../../src/l1/rpc/newerGetter.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import type { Standing } from "../../src/protocol/lightclient/adoption.ts";
 import { NO_COMMITTEE, type CommitteeId } from "../../src/protocol/scalars.ts";
@@ -35,6 +36,11 @@ export function createRemoteReader(book: RemoteBook, client: L1Client, stake: St
   const isLearned = async (id: CommitteeId): Promise<boolean> => (await remote.committee(id)).createdBlock !== 0n;
   const newestCommittee = (): CommitteeId => stake.newestCommittees(1)[0]?.id ?? NO_COMMITTEE;
 
+  /** Only a deployment that is ending can have retired. Undefined also for a client of release 0.1.0, which never does. */
+  async function isRetired(): Promise<boolean | undefined> {
+    return stake.lastHeight() === undefined ? undefined : unlessReleased(remote.isRetired());
+  }
+
   async function lastNote(): Promise<Hash | undefined> {
     const { number: to } = await client.latestBlock();
     const from = to > SEARCH_BLOCKS ? to - SEARCH_BLOCKS : 0n;
@@ -48,11 +54,18 @@ export function createRemoteReader(book: RemoteBook, client: L1Client, stake: St
   return {
     isLearned,
     head: () => readHead(provider),
-    client: () => readClientState(common, () => Promise.resolve({ committee: newestCommittee(), trustedUntil: 0n })),
+    client: async () => {
+      const first = () => Promise.resolve({ committee: newestCommittee(), trustedUntil: 0n });
+      return {
+        ...(await readClientState(common, first)),
+        lastHeight: stake.lastHeight(),
+        isRetired: await isRetired(),
+      };
+    },
     newestCommittee: () => Promise.resolve(newestCommittee()),
     standing: async () => {
       const [standing, frozenAt] = await Promise.all([readStanding(common), remote.frozenAt()]);
-      return { ...standing, frozenAt };
+      return { ...standing, frozenAt, isRetired: await isRetired() };
     },
     fileOf: async (committee) => {
       const [account, isKnown] = await Promise.all([

@@ -1,7 +1,7 @@
 import { FinalizedState, type FinalizedStateOptions } from "../../src/l1/follower/finalizedState.ts";
 import { committeeOf } from "../../src/l1/follower/stakeTableFold.ts";
 import type { Committee } from "../../src/protocol/Committee.ts";
-import { CommitteeId, type ValidatorId } from "../../src/protocol/scalars.ts";
+import { CommitteeId, type Height, type ValidatorId } from "../../src/protocol/scalars.ts";
 
 /** Committees and validators, from the stake table's events up to a final L1 block. */
 export interface StakeState {
@@ -13,6 +13,8 @@ export interface StakeState {
   /** All keys that a validator has ever registered. */
   keysOf(validator: ValidatorId): readonly Uint8Array[];
   slashed(): ReadonlySet<ValidatorId>;
+  /** The height at which the deployment ends, if a retirement is scheduled or complete. */
+  lastHeight(): Height | undefined;
 }
 
 export function createStakeState(options: FinalizedStateOptions): StakeState {
@@ -26,6 +28,7 @@ export function createStakeState(options: FinalizedStateOptions): StakeState {
       await state.advance();
     },
     committee,
+    lastHeight: () => state.lastHeight,
     newestCommittees: (count) => {
       const newest = state.stake.committees.length;
       const ids = Array.from({ length: Math.min(count, newest) }, (_, back) => CommitteeId(BigInt(newest - back)));

@@ -5,7 +5,9 @@ import { endpointName } from "../../src/base/http/endpointNames.ts";
 import { sleep, systemClock, type Clock } from "../../src/base/runtime/clock.ts";
 import { messageOf } from "../../src/base/runtime/errors.ts";
 import type { Logger } from "../../src/base/runtime/logger.ts";
+import * as Genesis from "../../src/protocol/Genesis.ts";
 import * as Header from "../../src/protocol/Header.ts";
+import { verifyWhole } from "../../src/protocol/lightclient/confirmation.ts";
 import type { FinalizedHeader } from "../../src/protocol/lightclient/finalizedHeader.ts";
 import { isInHistory } from "../../src/protocol/lightclient/proofs.ts";
 import * as Resume from "../../src/protocol/Resume.ts";
@@ -86,7 +88,29 @@ export function createNodes(options: NodesOptions): Nodes {
       const answers = await askAll((node) => ask(node, Questions.finalization({ kind: "latest" })));
       return unique(answers).sort((a, b) => (a.header.height < b.header.height ? 1 : -1));
     },
-    changes: async (committee, epoch) => unique(await askAll((node) => changeOn(node, committee, epoch))),
+    changes: async (committee, epoch) =>
+      unique(await askAll((node) => changeOn(node, epoch, (header) => header.committee === committee))),
+    nextChanges: async (after, epoch) => {
+      const isNext = ({ committee, height, nextCommittee }: Header.Header): boolean =>
+        committee > after.committee && height > after.height && nextCommittee > committee;
+      const found = unique(await askAll((node) => changeOn(node, epoch, isNext)));
+      return found.sort((a, b) => (a.header.height < b.header.height ? -1 : 1));
+    },
+    finalizedAt: async (height) => {
+      const found = unique(await askAll((node) => ask(node, Questions.finalization({ kind: "at", height }))));
+      return found.filter(({ header }) => header.height === height);
+    },
+    namespaceIn: async (header, namespace) => {
+      const { request, schema } = Questions.namespaceBlocks(namespace, header.height, "nearest");
+      const question = { schema, request: { ...request, query: { ...request.query, limit: "1" } } };
+      const answers = await askAll((node) => ask(node, question));
+      const blocks = answers.flatMap((range) => range?.blocks.slice(0, 1) ?? []);
+      return blocks.map((block) => ({ ...block, header })).find((block) => verifyWhole(block, namespace).ok);
+    },
+    cluster: async (genesisHash) => {
+      const answers = await askAll((node) => ask(node, Questions.cluster()));
+      return answers.find((config) => config !== undefined && Genesis.hash(config) === genesisHash);
+    },
     inHistory: async (height, head) => {
       const answers = await askAll((node) => ask(node, Questions.historyProof(height, head.height)));
       const proofs = answers.filter((found) => found !== undefined);
@@ -160,11 +184,15 @@ async function askRepeatedly<S extends z.ZodType>(
   }
 }
 
-async function changeOn(node: Node, committee: bigint, epoch: Epoch): Promise<FinalizedHeader | undefined> {
-  let after = Epoch(epoch - 1n);
+async function changeOn(
+  node: Node,
+  epoch: Epoch,
+  isWanted: (header: Header.Header) => boolean,
+): Promise<FinalizedHeader | undefined> {
+  let after = Epoch(epoch > 0n ? epoch - 1n : 0n);
   for (let page = 0; page < HANDOVER_PAGES_MAX; page++) {
     const answer = await ask(node, Questions.handovers({ after, changes: true, limit: 100 }));
-    const found = answer?.handovers.find(({ header }) => header.committee === committee);
+    const found = answer?.handovers.find(({ header }) => isWanted(header));
     if (found !== undefined || answer?.next === undefined) return found;
     after = answer.next;
   }

@@ -36,5 +36,7 @@ export function signedOnly(nodes: Nodes, stake: Pick<StakeState, "committee">, d
     ...nodes,
     newest: async () => (await nodes.newest()).filter(isSigned),
     changes: async (committee, epoch) => (await nodes.changes(committee, epoch)).filter(isSigned),
+    nextChanges: async (after, epoch) => (await nodes.nextChanges(after, epoch)).filter(isSigned),
+    finalizedAt: async (height) => (await nodes.finalizedAt(height)).filter(isSigned),
   };
 }

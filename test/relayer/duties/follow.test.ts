@@ -22,6 +22,7 @@ const DAY = 86_400;
 describe("HOUSE-10: L1's state is proven to a client that cannot catch up with certificates alone", () => {
   const own = { epochShift: 1n, isFrozen: false, committee: CommitteeId(2n), height: Height(5n), frozenAt: 0n };
   const l1 = { ...own, height: Height(9n), time: 100n };
+  const stalled = { isFrozen: true, keepsCheckpoints: true };
 
   it.each([
     ["L1 is ahead, and the client works", own, l1, false, false],
@@ -30,6 +31,17 @@ describe("HOUSE-10: L1's state is proven to a client that cannot catch up with c
     ["only L1 is frozen", own, { ...l1, isFrozen: true }, false, true],
     ["only the client has been frozen for a minute", { ...own, isFrozen: true, frozenAt: 40n }, l1, true, false],
     ["only the client has been frozen for a day", { ...own, isFrozen: true }, { ...l1, time: BigInt(DAY) }, true, true],
+    [
+      "L1 has retired at the client's height",
+      { ...own, isRetired: false },
+      { ...l1, ...own, isRetired: true },
+      false,
+      true,
+    ],
+    ["both have retired", { ...own, isRetired: true }, { ...l1, isRetired: true }, true, false],
+    ["L1 has retired, and the client is of release 0.1.0", own, { ...l1, ...own, isRetired: true }, false, false],
+    ["both are stalled", { ...own, ...stalled }, { ...l1, ...stalled }, true, false],
+    ["L1 has found a fork since the stall", { ...own, ...stalled }, { ...l1, isFrozen: true }, true, true],
     ["the client is ahead", { ...own, height: Height(20n) }, l1, false, false],
     [
       "the client is ahead with an older committee",

@@ -55,7 +55,7 @@ function answer(url: URL, content: NodeContent, evidence: () => unknown): readon
 
 function answerOne(url: URL, content: NodeContent): readonly [number, unknown] | undefined {
   const [, , name, ...numbers] = url.pathname.split("/");
-  const [first, second] = numbers.map(BigInt);
+  const [first, second] = numbers.filter((part) => /^\d+$/.test(part)).map(BigInt);
   if (name === "resume" && content.resume !== undefined) return [200, content.resume()];
   if (name === "handovers" && first !== undefined) {
     const found = content.handovers(first - 1n).find(({ header }) => header.epoch === first);
