@@ -336,6 +336,42 @@ groups:
         annotations:
           summary: "a node cannot run the pending rules, or those in force"
           runbook_url: http://127.0.0.1:8080/runbook/CremaRulesUnsupported
+      - alert: CremaPayWithheld
+        expr: >-
+          crema_pay_withheld_ratio > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "part of a validator's pay is being burned"
+          runbook_url: http://127.0.0.1:8080/runbook/CremaPayWithheld
+      - alert: CremaSeatAtRisk
+        expr: >-
+          crema_seat_removable_timestamp_seconds > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "a silent validator is about to lose its seat"
+          runbook_url: http://127.0.0.1:8080/runbook/CremaSeatAtRisk
+      - alert: CremaNewVotingKey
+        expr: >-
+          crema_new_key_timestamp_seconds > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "a validator's account has set a new voting key"
+          runbook_url: http://127.0.0.1:8080/runbook/CremaNewVotingKey
+      - alert: CremaDeploymentEnding
+        expr: >-
+          max(crema_last_height) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "this deployment has a last block"
+          runbook_url: http://127.0.0.1:8080/runbook/CremaDeploymentEnding
       - alert: CremaStoreGrowing
         expr: >-
           sum by (instance) (deriv(crema_store_bytes[6h])) * 86400 > 5e10

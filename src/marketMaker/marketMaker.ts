@@ -2,6 +2,7 @@ import type { Hex } from "../base/codec/hex.ts";
 import type { Clock } from "../base/runtime/clock.ts";
 import type { Logger } from "../base/runtime/logger.ts";
 import type { Random } from "../base/runtime/random.ts";
+import type { Height } from "../protocol/scalars.ts";
 import type { Client } from "../sdk/client.ts";
 import type { LegState, Swap } from "../sdk/swaps/contract.ts";
 import type { SignedQuoteRequest } from "../sdk/swaps/quote.ts";
@@ -12,13 +13,15 @@ import type { EscrowChain } from "./escrowChain.ts";
 import { Limits, type LimitSettings } from "./limits.ts";
 import type { Observer } from "./observer.ts";
 import type { PriceFeed } from "./prices.ts";
-import { Quotes, type QuoteSettings } from "./quotes.ts";
+import { ENDING, Quotes, type QuoteSettings } from "./quotes.ts";
 import type { SwapRecords } from "./records.ts";
 import { Settlement } from "./settlement.ts";
 
 export interface MarketMakerPorts {
   readonly client: Pick<Client, "status" | "follow" | "submit" | "waitForFinality" | "proveTransaction">;
   readonly epochLength: bigint;
+  /** The height at which the deployment ends, if L1 has set one. */
+  readonly lastHeight?: () => Height | undefined;
   /** The chains, by name. */
   readonly chains: ReadonlyMap<string, EscrowChain>;
   readonly account: Hex;
@@ -75,7 +78,7 @@ export class MarketMaker {
 
   /** What keeps the market maker from quoting or settling, with the causes. */
   get problems(): readonly string[] {
-    const problems = [...this.epochs.problems];
+    const problems = [...(this.#quotes.isTooLate ? [ENDING] : []), ...this.epochs.problems];
     for (const chain of this.#ports.chains.values()) {
       const { name, blockNumber } = chain;
       if (!chain.isAlive) problems.push(`the endpoint of ${name} has no new block after ${String(blockNumber)}`);

@@ -23,6 +23,7 @@ export interface QuotesPorts {
   readonly prices: Pick<PriceFeed, "priceOf">;
   readonly account: Hex;
   readonly epochLength: bigint;
+  readonly lastHeight?: () => Height | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -45,6 +46,7 @@ const ANSWER_AGE_MS = 2 * CLOCK_DIFFERENCE_MS;
 /** The maximum number of stored swaps, including recently settled ones. */
 export const RECORDS_MAX = 20_000;
 const LIQUIDITY_RETRY_MS = 30_000;
+export const ENDING = "this deployment of Crema is ending";
 
 /** Decides whether to accept a taker's request, sets the terms, and locks the market maker's leg. */
 export class Quotes {
@@ -90,6 +92,13 @@ export class Quotes {
     }
   }
 
+  /** END-5: whether a new swap's window would reach beyond the deployment's last block. */
+  get isTooLate(): boolean {
+    const { epochs, epochLength, lastHeight } = this.#ports;
+    const last = lastHeight?.();
+    return last !== undefined && endFrom(epochs.height, epochLength, BigInt(this.#settings.blocks)) > last;
+  }
+
   async #quote({ pays, gets }: SignedQuoteRequest): Promise<Swap> {
     const { pair, chains } = this.#pairFor(pays, gets);
     const amount = this.#amountFor(pair, chains, pays.amount);
@@ -103,6 +112,8 @@ export class Quotes {
       if ((await chains[0].holdingOf(pays.token, pays.account)) < pays.amount) {
         throw new RefusalError("no-tokens", "your token balance is too low");
       }
+      // The chain has moved on while the balance was read.
+      if (this.isTooLate) throw notReady(ENDING);
       const { swap, secret } = this.#termsOf(pays, { ...gets, amount }, chains);
       await this.#lock(swap, secret, chains[1]);
       return swap;
@@ -148,6 +159,7 @@ export class Quotes {
   #requireReady(chains: LegChains): void {
     const { book, epochs } = this.#ports;
     if (book.size + this.#inquiries.size >= RECORDS_MAX) throw notReady("too many recent swaps are stored");
+    if (this.isTooLate) throw notReady(ENDING);
     if (!epochs.isCurrent) throw notReady("no recent Crema block is available");
     if (!chains.every(({ isAlive }) => isAlive)) throw notReady("one of the chains is stalled");
     if (!chains.every((each) => epochs.isClientReady(each))) throw notReady("a light client is stale or frozen");

@@ -11,8 +11,10 @@ import { systemRandom } from "../base/runtime/random.ts";
 import { aborted, isAborted } from "../base/runtime/timeLimit.ts";
 import { withoutRepeats } from "../base/runtime/withoutRepeats.ts";
 import type { Store } from "../base/storage/store.ts";
+import { LastHeight } from "../l1/lightClient/lastHeight.ts";
 import * as HandoverIndex from "../protocol/HandoverIndex.ts";
 import { isTransient } from "../sdk/errors.ts";
+import { l1Provider } from "../sdk/l1/l1Provider.ts";
 import { clientFromNetworkFile, readNetworkFile } from "../sdk/networkFile.ts";
 import { READING_CREMA } from "../sdk/service/cremaProblems.ts";
 import { LeaseWatch } from "../sdk/service/leaseWatch.ts";
@@ -31,6 +33,8 @@ import { openSwapStore, type SwapStore } from "./swapStore.ts";
 
 /** How often each chain is polled for a new block. */
 const POLL_MS = 100;
+/** Operators schedule a retirement long before it happens. */
+const END_POLL_MS = 15_000;
 const STORE = "writing swap records (dataDir)";
 
 /**
@@ -83,6 +87,11 @@ async function serve(
   const chains = new Map<string, EscrowChain>();
   const prices = new PriceFeed({ source: config.priceFeed, ageMaxMs: config.priceAgeMaxMs, clock, problems });
   const metrics = createMetrics();
+  const network = readNetworkFile(config.network);
+  const end = new LastHeight(
+    l1Provider({ urls: [network.l1Url], chainId: BigInt(network.chainId) }),
+    network.lightClient,
+  );
   const maker = new MarketMaker(
     {
       client,
@@ -92,7 +101,8 @@ async function serve(
       logger,
       records,
       random: systemRandom,
-      epochLength: BigInt(readNetworkFile(config.network).epochLength),
+      epochLength: BigInt(network.epochLength),
+      lastHeight: () => end.value,
       account: toHex(fromHex(wallet.address)),
       observer: observerOf(metrics),
     },
@@ -143,6 +153,7 @@ async function serve(
     logger.info("serving", { address, account: wallet.address });
     const work = [
       prices.run(pairs, signal),
+      watchEnd(end, withoutRepeats(logger, clock), startup),
       problems.watch(STORE, () => records.probe(), signal),
       ...[...chains.values()].map((chain) => poll(maker, chain, startup)),
     ];
@@ -187,6 +198,16 @@ async function poll(maker: MarketMaker, chain: EscrowChain, { problems, clock, s
   while (!isAborted(signal)) {
     await problems.track(endpointOf(chain), maker.look(chain)).catch(() => undefined);
     await sleep(clock, POLL_MS, signal);
+  }
+}
+
+/** A failure does not stop the quotes. The nodes stop at the last block by themselves, and a later swap can be reclaimed. */
+async function watchEnd(end: LastHeight, logger: Logger, { clock, signal }: StartupPorts): Promise<void> {
+  while (!isAborted(signal)) {
+    await end.refresh().catch((error: unknown) => {
+      logger.warn("cannot read from L1 whether the deployment is ending", { error });
+    });
+    await sleep(clock, END_POLL_MS, signal);
   }
 }
 

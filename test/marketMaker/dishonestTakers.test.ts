@@ -272,3 +272,11 @@ describe("a market maker during outages", () => {
     expect(problems.all).toEqual(expected === undefined ? [expect.stringContaining("no current price for pair")] : []);
   });
 });
+
+it("END-5: a market maker quotes no window beyond the deployment's last block, and says why", async () => {
+  const { quote, run, problems } = await modelMarket({}, Height(EPOCH_LENGTH));
+  expect((await quote()).until).toBeLessThanOrEqual(EPOCH_LENGTH);
+  await run(Number(EPOCH_LENGTH) - 5);
+  await expect(quote()).rejects.toThrow("is ending");
+  expect(problems()).toContain("this deployment of Crema is ending");
+});

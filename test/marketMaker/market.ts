@@ -60,7 +60,7 @@ export async function signed(wallet: Wallet, request: QuoteRequest): Promise<Sig
 }
 
 /** A market maker between two model chains, driven block by block. Takers pay on `north` and are paid on `south`. */
-export async function modelMarket(settings: Partial<typeof SETTINGS> = {}) {
+export async function modelMarket(settings: Partial<typeof SETTINGS> = {}, lastHeight?: Height) {
   const [clock, random, logger] = [manualClock(), seededRandom(1n), silentLogger];
   const taker = addressOf(TAKER.address);
   const crema = new ModelCrema(EPOCH_LENGTH, clock.wallMs());
@@ -82,7 +82,7 @@ export async function modelMarket(settings: Partial<typeof SETTINGS> = {}) {
     const observer = { offered: ignore, refused: ignore, ended: ignore, failed: ignore };
     const ports = { client, chains, records, clock, random, logger, observer, prices: { priceOf: () => AMOUNT } };
     const started = new MarketMaker(
-      { ...ports, epochLength: EPOCH_LENGTH, account: MAKER },
+      { ...ports, epochLength: EPOCH_LENGTH, account: MAKER, lastHeight: () => lastHeight },
       { ...SETTINGS, ...settings },
     );
     await started.start();

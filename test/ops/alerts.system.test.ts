@@ -14,11 +14,13 @@ import { createRemoteMetrics } from "../../relayer/metrics/remoteMetrics.ts";
 import type { SlotRecord } from "../../relayer/tx/records.ts";
 import { ZERO_HASH } from "../../src/base/crypto/hash.ts";
 import type { LightClientState } from "../../src/l1/follower/l1View.ts";
+import { NO_NOTICES } from "../../src/l1/staking/notices.ts";
 import type { EngineObserver } from "../../src/node/engine/environment.ts";
 import { measureLag } from "../../src/node/gateway/lagMetrics.ts";
 import type { NodeProblem } from "../../src/node/health/problems.ts";
 import { createConsensusMetrics, measuredSigner } from "../../src/node/metrics/consensusMetrics.ts";
 import { registerNodeMetrics } from "../../src/node/metrics/nodeMetrics.ts";
+import { registerNoticeMetrics } from "../../src/node/metrics/noticeMetrics.ts";
 import { registerUpgradeMetrics } from "../../src/node/metrics/upgradeMetrics.ts";
 import { createMetrics as createSignerMetrics, type Metrics as SignerMetrics } from "../../src/opstack/bond/metrics.ts";
 import {
@@ -72,6 +74,8 @@ const healthy = {
   anchorLag: 10n,
   newBytesPerMinute: 0,
   upgrades: upgradeStatus(),
+  notices: NO_NOTICES,
+  lastHeight: undefined as Height | undefined,
   // A sidecar of an OP Stack chain
   confirms: true,
   reachesL1: true,
@@ -178,6 +182,15 @@ const FAULTS: readonly (readonly [alert: string, what: string, fault: Fault, oth
   ["CremaRulesPending", "a handover has adopted rules", { upgrades: pendingRules(2) }],
   ["CremaRulesUnsupported", "a later version is pending", { upgrades: pendingRules(3) }, ["CremaRulesPending"]],
   ["CremaRulesUnsupported", "it is in force", { upgrades: upgradeStatus({ rules: nextRules({ version: 3 }) }) }],
+  ["CremaPayWithheld", "the validator missed half its turns", { notices: { ...NO_NOTICES, withheld: 0.375 } }],
+  [
+    "CremaSeatAtRisk",
+    "it is silent",
+    { notices: { ...NO_NOTICES, withheld: 1, removableAtMs: 1e12 } },
+    ["CremaPayWithheld"],
+  ],
+  ["CremaNewVotingKey", "its account has set a key", { notices: { ...NO_NOTICES, newKeyAtMs: 1e12 } }],
+  ["CremaDeploymentEnding", "a retirement is scheduled", { lastHeight: Height(1_000_000n) }],
   ["CremaPeersFew", "a validator is cut off", { peers: 2 }],
   ["CremaL1Stale", "no L1 endpoint responds", { l1Answers: false }],
   ["CremaL1Stale", "the validator's view of L1 is old", { l1Finalizes: false }],
@@ -278,6 +291,7 @@ function validator(clock: ManualClock, now: () => Situation) {
   });
   measureLag(registry, () => now());
   registerUpgradeMetrics(registry, { upgrades: () => now().upgrades, versions: () => VERSIONS });
+  registerNoticeMetrics(registry, { notices: () => now().notices, lastHeight: () => now().lastHeight });
   const seen = { finalizedMs: 0n, l1Number: 1_000n, bytes: 0 };
   registerNodeMetrics(registry, {
     core: {

@@ -11,12 +11,14 @@ import { z } from "zod";
 import { createMetrics } from "../../relayer/metrics/metrics.ts";
 import { createRemoteMetrics } from "../../relayer/metrics/remoteMetrics.ts";
 import { systemClock } from "../../src/base/runtime/clock.ts";
+import { NO_NOTICES } from "../../src/l1/staking/notices.ts";
 import { createApiMetrics } from "../../src/node/gateway/http/routes/metrics.ts";
 import { measureLag } from "../../src/node/gateway/lagMetrics.ts";
 import { readRunbook } from "../../src/node/gateway/runbook.ts";
 import { NODE_PROBLEMS } from "../../src/node/health/problems.ts";
 import { createConsensusMetrics, measuredSigner } from "../../src/node/metrics/consensusMetrics.ts";
 import { registerNodeMetrics } from "../../src/node/metrics/nodeMetrics.ts";
+import { registerNoticeMetrics } from "../../src/node/metrics/noticeMetrics.ts";
 import { registerUpgradeMetrics } from "../../src/node/metrics/upgradeMetrics.ts";
 import { createMetrics as createSignerMetrics } from "../../src/opstack/bond/metrics.ts";
 import { createMetrics as createSidecarMetrics } from "../../src/opstack/sidecar/metrics.ts";
@@ -94,6 +96,7 @@ function validatorRegistry(): Registry {
     clock: systemClock,
     storeBytes: () => Promise.resolve({}),
   });
+  registerNoticeMetrics(registry, { notices: () => NO_NOTICES, lastHeight: () => undefined });
   registerUpgradeMetrics(registry, { upgrades: never, versions: never });
   for (const metric of registry.getMetricsAsArray()) Object.assign(metric, { collect: undefined });
   return registry;

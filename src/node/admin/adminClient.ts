@@ -10,6 +10,9 @@ import {
   MEMBERS_PATH,
   membersBody,
   RESUME_PATH,
+  RETIREMENT_PATH,
+  retirementAnswerBody,
+  retirementRequestBody,
   signingAnswerBody,
   upgradeRequestBody,
   UPGRADES_PATH,
@@ -18,6 +21,8 @@ import {
   type HealthAtHeight,
   type Members,
   type resumeRequestBody,
+  type RetirementAnswer,
+  type RetirementRequest,
   type UpgradeReport,
   type UpgradeRequest,
 } from "./adminMessages.ts";
@@ -42,6 +47,19 @@ export async function requestUpgradeSignature(
 ): Promise<Readonly<Record<string, unknown>> | null> {
   const body = JSON.stringify(z.encode(upgradeRequestBody, request));
   return signingAnswerBody.parse(await ask(dataDir, "POST", UPGRADES_PATH, body)).refusal;
+}
+
+/** Asks the node to sign that the deployment ends, or only to check that. */
+export async function requestRetirementSignature(
+  dataDir: string,
+  request: RetirementRequest,
+): Promise<RetirementAnswer> {
+  const body = JSON.stringify(z.encode(retirementRequestBody, request));
+  const outdated = {
+    kind: "refused",
+    reason: "the node runs the first release, which cannot retire: upgrade it first",
+  };
+  return retirementAnswerBody.parse(await ask(dataDir, "POST", RETIREMENT_PATH, body, outdated));
 }
 
 export async function requestUpgrades(dataDir: string): Promise<UpgradeReport> {

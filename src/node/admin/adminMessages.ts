@@ -2,6 +2,7 @@ import { join } from "node:path";
 
 import * as z from "zod";
 
+import { PUBLIC_KEY_BYTES, SIGNATURE_BYTES } from "../../base/crypto/bls.ts";
 import { DUTIES } from "../../protocol/api/health.ts";
 import * as Scalar from "../../protocol/api/scalars.ts";
 import * as UpgradeViews from "../../protocol/api/upgradeViews.ts";
@@ -12,6 +13,7 @@ export const HEALTH_PATH = "/health";
 export const WARNINGS_PATH = "/warnings";
 export const MEMBERS_PATH = "/members";
 export const UPGRADES_PATH = "/upgrades";
+export const RETIREMENT_PATH = "/retirement";
 
 export const resumeRequestBody = z.strictObject({
   epoch: Scalar.epoch,
@@ -21,6 +23,20 @@ export const resumeRequestBody = z.strictObject({
 export const signingAnswerBody = z.object({ refusal: z.record(z.string(), z.json()).nullable() });
 export const upgradeRequestBody = z.strictObject({ rules: UpgradeViews.rules, isDryRun: z.boolean() });
 export const upgradesBody = z.object({ status: UpgradeViews.upgradeStatus, versions: UpgradeViews.versions });
+export const retirementRequestBody = z.strictObject({
+  height: Scalar.height,
+  committee: Scalar.committeeId,
+  isDryRun: z.boolean(),
+});
+export const retirementAnswerBody = z.discriminatedUnion("kind", [
+  z.object({ kind: z.literal("refused"), reason: z.string() }),
+  z.object({ kind: z.literal("valid") }),
+  z.object({
+    kind: z.literal("signed"),
+    key: Scalar.fixedBytes(PUBLIC_KEY_BYTES),
+    signature: Scalar.fixedBytes(SIGNATURE_BYTES),
+  }),
+]);
 export const healthBody = z.object({
   height: Scalar.height,
   duty: z.enum(DUTIES),
@@ -35,6 +51,8 @@ export const membersBody = z.array(
   z.object({ address: z.string().nullable(), connected: z.boolean(), validator: z.int().optional() }),
 );
 
+export type RetirementRequest = z.output<typeof retirementRequestBody>;
+export type RetirementAnswer = z.output<typeof retirementAnswerBody>;
 export type UpgradeRequest = z.output<typeof upgradeRequestBody>;
 export type UpgradeReport = z.output<typeof upgradesBody>;
 

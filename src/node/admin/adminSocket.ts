@@ -17,12 +17,17 @@ import {
   MEMBERS_PATH,
   RESUME_PATH,
   resumeRequestBody,
+  RETIREMENT_PATH,
+  retirementAnswerBody,
+  retirementRequestBody,
   upgradeRequestBody,
   UPGRADES_PATH,
   upgradesBody,
   WARNINGS_PATH,
   type HealthAtHeight,
   type Members,
+  type RetirementAnswer,
+  type RetirementRequest,
   type UpgradeReport,
   type UpgradeRequest,
 } from "./adminMessages.ts";
@@ -40,6 +45,7 @@ export interface AdminCommands {
   warnings?(): readonly string[];
   members(): Members;
   readonly upgrades?: UpgradeCommands;
+  readonly signRetirement?: (request: RetirementRequest) => Promise<RetirementAnswer>;
 }
 
 export interface UpgradeCommands {
@@ -100,6 +106,13 @@ function addCommands(app: FastifyInstance, commands: AdminCommands): void {
     return send(reply, 200, { refusal: (await commands.signResume(request.data)) ?? null });
   });
   if (commands.upgrades !== undefined) addUpgrades(app, commands.upgrades);
+  const { signRetirement } = commands;
+  if (signRetirement === undefined) return;
+  app.post(RETIREMENT_PATH, async ({ body }, reply) => {
+    const request = retirementRequestBody.safeParse(parse(String(body)));
+    if (!request.success) return send(reply, 400, { reason: z.prettifyError(request.error) });
+    return send(reply, 200, z.encode(retirementAnswerBody, await signRetirement(request.data)));
+  });
 }
 
 function addUpgrades(app: FastifyInstance, upgrades: UpgradeCommands): void {

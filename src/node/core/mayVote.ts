@@ -19,6 +19,8 @@ export interface VotingFacts {
   readonly isForked: boolean;
   /** Another node of this validator is the active one. */
   readonly isStandby: boolean;
+  /** The chain has reached the height at which the deployment retires. */
+  readonly hasEnded?: boolean;
 }
 
 /**
@@ -26,10 +28,11 @@ export interface VotingFacts {
  * RESUME-5: not on a branch that L1 has abandoned.
  * RESUME-2: not below the epoch of a resume that this node has signed.
  * ACC-3: not after a fork.
+ * END-5: not above the last block.
  */
 export function mayVote(facts: VotingFacts): boolean {
-  const { isResumeDue, isPledged, isForked, isStandby } = facts;
-  return lastKnownState(facts) === "live" && !isResumeDue && !isPledged && !isForked && !isStandby;
+  const { isResumeDue, isPledged, isForked, isStandby, hasEnded = false } = facts;
+  return lastKnownState(facts) === "live" && !isResumeDue && !isPledged && !isForked && !isStandby && !hasEnded;
 }
 
 /** ETH-14: a restart neither grants nor withdraws permission. A node that has never read L1 has none. */
@@ -39,8 +42,13 @@ function lastKnownState({ lightClient, storedLightClient }: VotingFacts): KnownL
 
 /**
  * ETH-14: the state on which the next process votes until it has read L1. That process cannot see a resume that is due,
- * so a light client that such a resume has revived is stored as expired.
+ * so a light client that such a resume has revived is stored as expired. So is one that is ending, because that process
+ * would not know the last height.
  */
-export function stateToStore(lightClient: KnownLightClientState, isResumeDue: boolean): KnownLightClientState {
-  return isResumeDue ? "expired" : lightClient;
+export function stateToStore(
+  lightClient: KnownLightClientState,
+  isResumeDue: boolean,
+  isEnding = false,
+): KnownLightClientState {
+  return isResumeDue || isEnding ? "expired" : lightClient;
 }

@@ -33,7 +33,8 @@ export class Permission {
   }
 
   allows(epoch: Epoch): boolean {
-    const { l1, keys, forks, resumption } = this.#ports;
+    const { l1, chain, keys, forks, resumption } = this.#ports;
+    const lastHeight = l1.lastHeight?.();
     return mayVote({
       lightClient: l1.lightClient(),
       storedLightClient: this.#stored,
@@ -41,6 +42,7 @@ export class Permission {
       isPledged: resumption.forbidsVoting(epoch),
       isForked: forks.isForked,
       isStandby: keys.isStandby(),
+      hasEnded: lastHeight !== undefined && chain.height >= lastHeight,
     });
   }
 
@@ -49,7 +51,7 @@ export class Permission {
     const { l1, supervisor, chain } = this.#ports;
     const lightClient = l1.lightClient();
     if (lightClient === "unknown") return;
-    const state = stateToStore(lightClient, this.isResumeDue);
+    const state = stateToStore(lightClient, this.isResumeDue, l1.lastHeight?.() !== undefined);
     if (state !== this.#stored) supervisor.guard(chain.saveLightClient(state));
     this.#stored = state;
   }

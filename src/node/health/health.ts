@@ -3,6 +3,7 @@ import { keyHash } from "../../base/crypto/bls.ts";
 import type { Clock } from "../../base/runtime/clock.ts";
 import type { Logger } from "../../base/runtime/logger.ts";
 import type { L1Follower } from "../../l1/follower/l1Follower.ts";
+import type { L1View } from "../../l1/follower/l1View.ts";
 import type { Duty, Health, NodeStatus } from "../../protocol/api/health.ts";
 import type { UpgradeStatus } from "../../protocol/api/upgrades.ts";
 import type { Member } from "../../protocol/Committee.ts";
@@ -15,6 +16,7 @@ import type { SourceState } from "../sources/sourceWatch.ts";
 import { chainFinding, clockErrorBySources, clockFinding, describeSources, sourceFinding } from "./chainFindings.ts";
 import { healthLog } from "./healthLog.ts";
 import { watchL1, type WatchedL1 } from "./l1Watch.ts";
+import { retirementWarnings } from "./noticeWatch.ts";
 import { describeAbsent, reachesQuorum } from "./peerWatch.ts";
 import { describeProblem, type Finding, type NodeProblem } from "./problems.ts";
 import { watchProgress } from "./progress.ts";
@@ -50,7 +52,9 @@ export interface OwnValidator {
 
 export interface HealthPorts {
   readonly core: Pick<Core, "status" | "stage" | "isForked">;
-  readonly l1: WatchedL1 & Pick<L1Follower, "lightClient" | "committee" | "newestCommitteeAt" | "validatorOfKey">;
+  readonly l1: WatchedL1 &
+    Pick<L1Follower, "lightClient" | "committee" | "newestCommitteeAt" | "validatorOfKey"> &
+    Pick<L1View, "lastHeight">;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Undefined on an observer. */
@@ -63,6 +67,8 @@ export interface HealthPorts {
   readonly upgrades?: () => UpgradeStatus;
   /** What is wrong with this node's own gateway. */
   readonly gateway?: () => Finding | undefined;
+  /** What L1 holds against this node's validator. */
+  readonly notices?: () => readonly string[];
 }
 
 export interface HealthWatch {
@@ -146,9 +152,14 @@ export function watchHealth(ports: HealthPorts): HealthWatch {
     const progress = progressOf(status);
     const sources = ports.sources?.();
     const clockErrorMs = ports.clockErrorMs?.() ?? clockErrorBySources(progress, sources ?? []);
-    const ofChain = chainFinding(stage, progress, clockErrorMs ?? 0);
+    const lastHeight = l1.lastHeight?.();
+    // No new block is to be expected then, and no peer is needed.
+    const hasEnded = lastHeight !== undefined && status.height >= lastHeight;
+    const ofChain: Finding | undefined = hasEnded
+      ? { code: "retired", detail: `Its last block is ${String(lastHeight)}.` }
+      : chainFinding(stage, progress, clockErrorMs ?? 0);
     const ofL1 = l1Health();
-    const ofPeers = peerHealth(status, duty);
+    const ofPeers = hasEnded ? {} : peerHealth(status, duty);
     if (clockErrorMs !== undefined) add(clockFinding(clockErrorMs));
     add(ofL1.finding);
     // A node that cannot read L1 does not know whether the committee has appeared there.
@@ -165,7 +176,7 @@ export function watchHealth(ports: HealthPorts): HealthWatch {
       seat === undefined || own === undefined || equalBytes(seat.transportKey, own.transportKey);
     if (!isTransportKeyValid) add({ code: "unknown-transport-key" });
     if (core.isForked) add({ code: "fork" });
-    else if (["expired", "frozen"].includes(l1.lightClient())) add({ code: "light-client" });
+    else if (!hasEnded && ["expired", "frozen"].includes(l1.lightClient())) add({ code: "light-client" });
     const upgrades = ports.upgrades?.();
     if (upgrades?.isCurrent !== false || stage !== "running") rulesKnownMs = nowMs;
     add(upgrades && rulesFinding(upgrades, nowMs - rulesKnownMs));
@@ -191,6 +202,8 @@ export function watchHealth(ports: HealthPorts): HealthWatch {
       ...ofL1.warnings,
       ...(ofPeers.warning === undefined ? [] : [ofPeers.warning]),
       ...(upgrades === undefined ? [] : rulesWarnings(upgrades)),
+      ...retirementWarnings(lastHeight, status.height),
+      ...(ports.notices?.() ?? []),
     ];
     // The gateways log their own failures.
     log(health, general);

@@ -71,6 +71,10 @@ const PROBLEMS = {
     "The light client on L1 has expired or is frozen, so all validators have stopped voting.",
     "Coordinate with the other operators as described in docs/runbook/CremaLightClientDead.md.",
   ],
+  retired: [
+    "This deployment has ended, so all validators have stopped voting.",
+    "Keep the node running while rollups and relayers need its blocks. See docs/operating/new-contracts.md.",
+  ],
   "rules-unsupported": [
     "This release cannot run the rules in force, so the node has stopped voting.",
     "Upgrade the node. See docs/runbook/CremaRulesUnsupported.md.",
@@ -108,6 +112,7 @@ const LASTING: ReadonlySet<NodeProblem> = new Set([
   "foreign-signature",
   "unknown-transport-key",
   "slashed",
+  "retired",
   "rules-unsupported",
   "clock",
 ]);

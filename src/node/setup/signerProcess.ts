@@ -17,6 +17,7 @@ import { checkDeployment, readClusterFile } from "../../l1/deployment/clusterFil
 import * as Scalar from "../../protocol/api/scalars.ts";
 import * as Genesis from "../../protocol/Genesis.ts";
 import type { Resume } from "../../protocol/Resume.ts";
+import type { Retire } from "../../protocol/Retire.ts";
 import type { Upgrade } from "../../protocol/Upgrade.ts";
 import { listenForNodes, type SignerListener } from "../signer/signerAddress.ts";
 import { SignerService } from "../signer/signerService.ts";
@@ -41,6 +42,7 @@ export async function runSigner(config: SignerConfig, logger: Logger, signal: Ab
     genesis,
     isAllowed: (resume) => Promise.resolve(isAllowed(config.keyDir ?? "", resume, logger)),
     isUpgradeAllowed: (upgrade) => isUpgradeAllowed(config.keyDir ?? "", upgrade, logger),
+    isRetirementAllowed: (retire) => isRetirementAllowed(config.keyDir ?? "", retire, logger),
     onFatal: (error) => failed.reject(toError(error)),
   });
   let listener: SignerListener | undefined;
@@ -100,6 +102,21 @@ export function allowUpgrade(keyDirectory: string, upgrade: Upgrade): void {
 export function isUpgradeAllowed(keyDirectory: string, { number, rulesHash }: Upgrade, logger: Logger): boolean {
   const found = readAllowed(join(keyDirectory, ALLOWED_UPGRADE), allowedUpgrade, "upgrade", logger);
   return found?.number === number && found.rulesHash === rulesHash;
+}
+
+/** The file in the key directory with the retirement that the operator has allowed. */
+const ALLOWED_RETIREMENT = "allowed-retirement.json";
+const allowedRetirement = z.object({ height: Scalar.height, committee: Scalar.committeeId });
+
+/** END-6: authorizes the signer to sign a retirement, replacing any earlier authorization. */
+export function allowRetirement(keyDirectory: string, retire: Retire): void {
+  const text = `${JSON.stringify(z.encode(allowedRetirement, retire))}\n`;
+  writeFileDurably(join(keyDirectory, ALLOWED_RETIREMENT), text, { mode: 0o600 });
+}
+
+export function isRetirementAllowed(keyDirectory: string, { height, committee }: Retire, logger: Logger): boolean {
+  const found = readAllowed(join(keyDirectory, ALLOWED_RETIREMENT), allowedRetirement, "retirement", logger);
+  return found?.height === height && found.committee === committee;
 }
 
 function readAllowed<T>(path: string, schema: z.ZodType<T>, what: string, logger: Logger): T | undefined {

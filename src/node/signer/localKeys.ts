@@ -153,6 +153,7 @@ function entryOf(key: VotingKey): Entry {
       publicKey: key.publicKey,
       sign: (message) => entry.opened?.sign(message) ?? Promise.resolve({ ok: false, refusal }),
       signUpgrade: (upgrade) => entry.opened?.signUpgrade?.(upgrade) ?? Promise.resolve({ ok: false, refusal }),
+      signRetirement: (retire) => entry.opened?.signRetirement?.(retire) ?? Promise.resolve({ ok: false, refusal }),
       refusalIn: (epoch) => (entry.opened === undefined ? refusal : entry.opened.refusalIn(epoch)),
       resumed: () => entry.opened?.resumed(),
       confirmEpoch: (epoch) => entry.opened?.confirmEpoch(epoch) ?? Promise.resolve(),

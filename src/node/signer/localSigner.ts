@@ -4,10 +4,11 @@ import type { FileSystem } from "../../base/storage/fileSystem.ts";
 import type { Domain } from "../../protocol/Domain.ts";
 import type * as Evidence from "../../protocol/Evidence.ts";
 import * as Resume from "../../protocol/Resume.ts";
+import * as Retire from "../../protocol/Retire.ts";
 import * as Upgrade from "../../protocol/Upgrade.ts";
 import * as Vote from "../../protocol/Vote.ts";
 import { openProtectionRecord, type ProtectionRecord } from "./protectionRecord.ts";
-import type { Signer } from "./signer.ts";
+import type { Signer, SignResult } from "./signer.ts";
 import { epochRefusal, highestEpoch, mayHaveSigned, refusal, type Protection } from "./slashingProtection.ts";
 
 export interface LocalSignerOptions {
@@ -43,6 +44,11 @@ function operations(record: ProtectionRecord, options: LocalSignerOptions): Omit
   function digest(message: Evidence.Message): Uint8Array {
     return message.kind === "resume" ? Resume.digest(message, options.domain) : Vote.digest(message, options.domain);
   }
+  function consent(signed: Uint8Array): Promise<SignResult> {
+    // SIGN-8: a key that has moved, or is in use elsewhere, signs nothing here.
+    if (state.disabled !== undefined) return Promise.resolve({ ok: false, refusal: { code: "disabled" } });
+    return Promise.resolve({ ok: true, signature: options.bls.sign(options.secretKey, signed) });
+  }
   return {
     sign: async (message) => {
       const refused = refusal(state, message);
@@ -53,12 +59,8 @@ function operations(record: ProtectionRecord, options: LocalSignerOptions): Omit
       else await record.add(message);
       return { ok: true, signature: options.bls.sign(options.secretKey, digest(message)) };
     },
-    signUpgrade: (upgrade) => {
-      // SIGN-8: a key that has moved, or is in use elsewhere, signs nothing here.
-      if (state.disabled !== undefined) return Promise.resolve({ ok: false, refusal: { code: "disabled" } });
-      const signature = options.bls.sign(options.secretKey, Upgrade.digest(upgrade, options.domain));
-      return Promise.resolve({ ok: true, signature });
-    },
+    signUpgrade: (upgrade) => consent(Upgrade.digest(upgrade, options.domain)),
+    signRetirement: (retire) => consent(Retire.digest(retire, options.domain)),
     state: () => state,
     refusalIn: (epoch) => epochRefusal(state, epoch),
     resumed: () => state.resumed,

@@ -17,7 +17,7 @@ import {
   type Request,
   type Response,
 } from "./remoteMessages.ts";
-import type { Signer, VotingKeys } from "./signer.ts";
+import type { Signer, VotingKeys, UpgradeSignResult } from "./signer.ts";
 import { epochRefusal } from "./slashingProtection.ts";
 
 /** The interval between heartbeats. */
@@ -169,6 +169,14 @@ export class RemoteKeys implements VotingKeys {
       if (this.#link === undefined || !this.isReachable()) return "unreachable";
       return this.#isNamedActive ? undefined : "standby";
     };
+    const consent = async (ask: () => Promise<Response | undefined>): Promise<UpgradeSignResult> => {
+      const code = this.#signsUpgrades === undefined ? "unreachable" : unavailable();
+      if (code !== undefined) return { ok: false, refusal: { code } };
+      if (this.#signsUpgrades === false) return { ok: false, refusal: { code: "outdated" } };
+      const answer = await ask();
+      if (answer?.type === "signed") return { ok: true, signature: answer.signature };
+      return { ok: false, refusal: answer?.type === "refused" ? answer : { code: "unreachable" } };
+    };
     return {
       publicKey,
       sign: async (message) => {
@@ -181,14 +189,8 @@ export class RemoteKeys implements VotingKeys {
         }
         return { ok: false, refusal: answer?.type === "refused" ? answer : { code: "unreachable" } };
       },
-      signUpgrade: async (upgrade) => {
-        const code = this.#signsUpgrades === undefined ? "unreachable" : unavailable();
-        if (code !== undefined) return { ok: false, refusal: { code } };
-        if (this.#signsUpgrades === false) return { ok: false, refusal: { code: "outdated" } };
-        const answer = await this.#ask({ type: "sign-upgrade", key, upgrade });
-        if (answer?.type === "signed") return { ok: true, signature: answer.signature };
-        return { ok: false, refusal: answer?.type === "refused" ? answer : { code: "unreachable" } };
-      },
+      signUpgrade: (upgrade) => consent(() => this.#ask({ type: "sign-upgrade", key, upgrade })),
+      signRetirement: (retire) => consent(() => this.#ask({ type: "sign-retirement", key, retire })),
       refusalIn: (epoch) => {
         const code = unavailable();
         const record = recordOf();

@@ -16,7 +16,7 @@ export const MESSAGE_BYTES_MAX = 16 * 1024;
 /** The maximum number of requests in flight per node. */
 export const REQUESTS_MAX = 64;
 /**
- * SIGN-15: a node whose name ends like this knows about upgrades. The first release closes the connection on any field or
+ * SIGN-15: a node whose name ends like this knows about upgrades and retirements. The first release closes the connection on any field or
  * request that it does not know, and the name is the only thing that it takes as it comes.
  */
 export const UPGRADES_SUFFIX = "+upgrades";
@@ -36,6 +36,12 @@ const request = z.discriminatedUnion("type", [
     number,
     key,
     upgrade: z.strictObject({ number: Scalar.uint64, rulesHash: Scalar.hash }),
+  }),
+  z.strictObject({
+    type: z.literal("sign-retirement"),
+    number,
+    key,
+    retire: z.strictObject({ height: Scalar.height, committee: Scalar.committeeId }),
   }),
   z.strictObject({ type: z.literal("observe"), number, key, message }),
   z.strictObject({ type: z.literal("confirm-epoch"), number, key, epoch: Scalar.epoch }),

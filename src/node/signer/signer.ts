@@ -1,6 +1,7 @@
 import { equalBytes } from "../../base/codec/hex.ts";
 import type * as Evidence from "../../protocol/Evidence.ts";
 import type { Resume } from "../../protocol/Resume.ts";
+import type { Retire } from "../../protocol/Retire.ts";
 import type { Epoch } from "../../protocol/scalars.ts";
 import type { Upgrade } from "../../protocol/Upgrade.ts";
 import type { Refusal } from "./slashingProtection.ts";
@@ -13,7 +14,7 @@ export type SignResult =
 
 /**
  * Why there is no signature. `standby` means that another node of the validator is active, and `unconfirmed` that the operator has not
- * allowed this resume or upgrade at the remote signer.
+ * allowed this resume, upgrade or retirement at the remote signer.
  */
 export type NoSignature = Refusal | { readonly code: "record-lost" | "unreachable" | "standby" | "unconfirmed" };
 
@@ -35,6 +36,8 @@ export interface Signer {
   sign(message: Evidence.Message): Promise<SignResult>;
   /** Consents to new rules. That is never an offence, so it is not in the signing record. */
   signUpgrade?(upgrade: Upgrade): Promise<UpgradeSignResult>;
+  /** Consents to the end of the deployment. That is no offence either. */
+  signRetirement?(retire: Retire): Promise<UpgradeSignResult>;
   /** Returns why the key refuses every message in `epoch`, or undefined if that depends on the message. */
   refusalIn(epoch: Epoch): NoSignature | undefined;
   /** The last resume that was signed, or may have been. SIGN-7: the key does not vote below its epoch. */

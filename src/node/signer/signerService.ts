@@ -4,6 +4,7 @@ import type { Hash } from "../../base/crypto/hash.ts";
 import type { CancelTimer, Clock } from "../../base/runtime/clock.ts";
 import type { Logger } from "../../base/runtime/logger.ts";
 import type { Resume } from "../../protocol/Resume.ts";
+import type { Retire } from "../../protocol/Retire.ts";
 import type { Upgrade } from "../../protocol/Upgrade.ts";
 import type { LocalKey, LocalKeys } from "./localKeys.ts";
 import {
@@ -31,8 +32,9 @@ export interface SignerServicePorts {
   readonly genesis: Hash;
   /** Returns whether the operator has allowed this resume at the signer. */
   readonly isAllowed: (resume: Resume) => Promise<boolean>;
-  /** The same for an upgrade. Without this, none is allowed. */
+  /** The same for an upgrade and a retirement. Without these, none is allowed. */
   readonly isUpgradeAllowed?: (upgrade: Upgrade) => boolean;
+  readonly isRetirementAllowed?: (retire: Retire) => boolean;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Called when the record cannot be written. */
@@ -216,6 +218,17 @@ export class SignerService {
           return refused("unconfirmed", "allow it at the signer first: crema signer allow-upgrade");
         if (!result.ok) return refused(signer.state() === undefined ? "record-lost" : "disabled", "");
         this.#ports.logger.info("signed an upgrade", { ...request.upgrade });
+        return { type: "signed", number, signature: result.signature };
+      }
+      case "sign-retirement": {
+        if (connected !== this.#active) return refused("standby", "another node is active");
+        // END-6: as for an upgrade, the node's word is not enough.
+        const isAllowed = this.#ports.isRetirementAllowed?.(request.retire) === true;
+        const result = isAllowed ? await signer.signRetirement?.(request.retire) : undefined;
+        if (result === undefined)
+          return refused("unconfirmed", "allow it at the signer first: crema signer allow-retirement");
+        if (!result.ok) return refused(signer.state() === undefined ? "record-lost" : "disabled", "");
+        this.#ports.logger.warn("signed a retirement", { ...request.retire });
         return { type: "signed", number, signature: result.signature };
       }
       case "sign": {

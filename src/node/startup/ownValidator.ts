@@ -1,7 +1,10 @@
-import type { Bls } from "../../base/crypto/bls.ts";
+import { keyHash, type Bls } from "../../base/crypto/bls.ts";
 import { nodeFileSystem } from "../../base/storage/nodeFileSystem.ts";
 import type { L1Follower } from "../../l1/follower/l1Follower.ts";
+import type { L1Client } from "../../l1/rpc/l1Client.ts";
+import { readNotices } from "../../l1/staking/notices.ts";
 import type { OwnValidator } from "../health/health.ts";
+import { NoticeWatch } from "../health/noticeWatch.ts";
 import { watchRegistration } from "../health/registrationWatch.ts";
 import { measuredSigner } from "../metrics/consensusMetrics.ts";
 import { openNextTransportKey, openTransportKey, openVotingKeys } from "../setup/identity.ts";
@@ -55,4 +58,23 @@ export async function openOwn(context: Context, bls: Bls, follower: L1Follower):
       isReady = answer;
     },
   };
+}
+
+/** Follows what L1 holds against this node's validator. */
+export function watchNotices(
+  { book, ports, parts }: Context,
+  client: L1Client,
+  follower: L1Follower,
+  own: Own,
+): NoticeWatch {
+  const entries = () => own.keys.signers().map(({ publicKey }) => follower.validatorOfKey(keyHash(publicKey)));
+  const watch = new NoticeWatch({
+    clock: ports.clock,
+    logger: ports.logger,
+    validator: () => entries().find((entry) => entry !== undefined)?.id,
+    read: (id) => readNotices(client.provider, book.stakeTable, id),
+  });
+  return parts.add("attendance watch", watch, (part) => {
+    part.stop();
+  });
 }

@@ -7,11 +7,13 @@ import type { Versions } from "../../protocol/api/upgradeViews.ts";
 import { LIMITS_MAX } from "../../protocol/ClusterConfig.ts";
 import { openAdminSocket, type AdminCommands } from "../admin/adminSocket.ts";
 import type { Core } from "../core/core.ts";
+import { signRetirement } from "../forks/retirement.ts";
 import type { HealthWatch } from "../health/health.ts";
 import { validatorsByPeer } from "../mesh/committeePeers.ts";
 import { storeSize } from "../metrics/storeSize.ts";
 import type { TlsTransport } from "../network/tlsTransport.ts";
 import { BLOCKS_DIRECTORY, INDEX_FILE, JOURNAL_DIRECTORY, PAYLOADS_DIRECTORY } from "../setup/openStorage.ts";
+import type { VotingKeys } from "../signer/signer.ts";
 import { spawnGateway } from "../supervisor/gatewayChild.ts";
 import { GatewayProcess } from "../supervisor/gatewayProcess.ts";
 import { createNodeLink } from "../supervisor/nodeLink.ts";
@@ -22,16 +24,18 @@ interface Administered {
   readonly transport: TlsTransport;
   readonly l1: L1View;
   readonly versions: () => Versions;
+  /** Undefined on an observer. */
+  readonly keys: VotingKeys | undefined;
 }
 
 /** If the socket path is too long, the node logs a warning and runs without an admin socket. */
 export async function openAdmin(
   context: Context,
-  { core, transport, l1, versions }: Administered,
+  { core, transport, l1, versions, keys }: Administered,
   health: HealthWatch,
   warnings: () => readonly string[],
 ): Promise<void> {
-  const { config, ports, parts } = context;
+  const { config, cluster, ports, parts } = context;
   const commands: AdminCommands = {
     members: () => {
       const numbers = validatorsByPeer(l1);
@@ -44,6 +48,10 @@ export async function openAdmin(
     upgrades: {
       report: () => ({ status: core.upgrades(), versions: versions() }),
       sign: ({ rules, isDryRun }) => (isDryRun ? Promise.resolve(core.checkUpgrade(rules)) : core.signUpgrade(rules)),
+    },
+    signRetirement: ({ isDryRun, ...retire }) => {
+      const chain = { height: core.status().height, epochLength: BigInt(cluster.epochLength) };
+      return signRetirement({ l1, signers: keys?.signers() ?? [], ...chain }, retire, isDryRun);
     },
     health: () => {
       const status = core.status();

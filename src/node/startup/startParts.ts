@@ -1,6 +1,7 @@
 import { every } from "../../base/runtime/every.ts";
 import { aborted } from "../../base/runtime/timeLimit.ts";
 import { checkContracts } from "../../l1/deployment/contractCheck.ts";
+import { NO_NOTICES } from "../../l1/staking/notices.ts";
 import type { Health } from "../../protocol/api/health.ts";
 import type { UpgradeStatus } from "../../protocol/api/upgrades.ts";
 import type { Versions } from "../../protocol/api/upgradeViews.ts";
@@ -10,6 +11,7 @@ import { watchHealth, type HealthWatch } from "../health/health.ts";
 import { isBroken } from "../health/problems.ts";
 import { memberVersions } from "../mesh/memberVersions.ts";
 import { registerNodeMetrics } from "../metrics/nodeMetrics.ts";
+import { registerNoticeMetrics } from "../metrics/noticeMetrics.ts";
 import { registerUpgradeMetrics } from "../metrics/upgradeMetrics.ts";
 import { openBls } from "../setup/openBls.ts";
 import { openJournal } from "../setup/openStorage.ts";
@@ -17,7 +19,7 @@ import { openSources, openTransport, ownVersion } from "./connections.ts";
 import type { Context, Role } from "./context.ts";
 import { openFollower, openL1 } from "./ethereum.ts";
 import { openCore } from "./openCore.ts";
-import { openOwn } from "./ownValidator.ts";
+import { openOwn, watchNotices } from "./ownValidator.ts";
 import { createGateway, openAdmin, sizeOfStores } from "./services.ts";
 
 /** Where a started node can be reached. */
@@ -70,6 +72,7 @@ export async function startParts(context: Context): Promise<Started> {
   const versions = (): Versions => memberVersions(version, follower.committee(core.status().committee), transport);
   const upgrades = (): UpgradeStatus => core.upgrades();
   const gateway = createGateway(context, core, (status) => health(status), versions);
+  const notices = own && watchNotices(context, client, follower, own);
   const health: HealthWatch = watchHealth({
     core,
     l1: follower,
@@ -81,6 +84,7 @@ export async function startParts(context: Context): Promise<Started> {
     sources: () => sources.states(),
     upgrades,
     gateway: () => gateway.finding(),
+    notices: () => notices?.warnings() ?? [],
   });
   follower.start();
   await core.start();
@@ -100,12 +104,16 @@ export async function startParts(context: Context): Promise<Started> {
       cancel();
     },
   );
-  await openAdmin(context, { core, transport, l1: follower, versions }, health, () => [
+  await openAdmin(context, { core, transport, l1: follower, versions, keys: own?.keys }, health, () => [
     ...health.warnings(),
     ...gateway.warnings(),
   ]);
   registerNodeMetrics(context.registry, { core, l1: follower, health, clock, storeBytes: sizeOfStores(context) });
   registerUpgradeMetrics(context.registry, { upgrades, versions });
+  registerNoticeMetrics(context.registry, {
+    notices: () => notices?.notices ?? NO_NOTICES,
+    lastHeight: () => follower.lastHeight(),
+  });
   // A gateway that never starts must not hold up a restart.
   const api = await Promise.race([gateway.start(), aborted(context.restarting)]);
   hasStarted = api !== undefined;

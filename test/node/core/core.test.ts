@@ -62,6 +62,14 @@ describe("a node", () => {
     expect(isolated.core.status()).toMatchObject({ epoch: 2n, validator: 4n });
   });
 
+  it("END-5: votes up to the last block of a deployment, and not above it", async () => {
+    const votesUnder = async (last: number) =>
+      new Set(
+        votesOf(await pass(await coreWith(firstEpoch, { l1: { lastHeight: () => Height(BigInt(last)) } }), 5_000)),
+      );
+    expect([await votesUnder(2 * LENGTH), await votesUnder(LENGTH)]).toEqual([new Set([2n]), new Set()]);
+  });
+
   it("without a seat follows the chain, and forwards its users' transactions", async () => {
     const transaction = Transaction.plain(NamespaceId(7n), Uint8Array.of(1));
     const gateway = holderOf("gateway", own);

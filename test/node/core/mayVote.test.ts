@@ -37,10 +37,17 @@ describe("mayVote", () => {
     ["RESUME-5: a resume that is due", { isResumeDue: true }],
     ["RESUME-2: a signed resume of a later epoch", { isPledged: true }],
     ["ACC-3: a fork", { isForked: true }],
+    ["END-5: the deployment's last block", { hasEnded: true }],
     ["SAFE-7: being the standby", { isStandby: true }],
   ])("%s forbids voting, whether or not L1 has been read", (_, changes) => {
     expect(mayVote({ ...HEALTHY, ...changes })).toBe(false);
     expect(mayVote({ ...HEALTHY, ...changes, lightClient: "unknown" })).toBe(false);
+  });
+
+  it("END-5: once a retirement is scheduled, a restarted node waits for L1, which knows the last height", () => {
+    expect(mayVote({ ...HEALTHY, lightClient: "unknown", storedLightClient: stateToStore("live", false, true) })).toBe(
+      false,
+    );
   });
 
   it("ETH-14: a restart without L1 changes no decision, although it hides a resume that is due", () => {

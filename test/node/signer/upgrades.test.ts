@@ -9,7 +9,8 @@ import { RemoteKeys } from "../../../src/node/signer/remoteKeys.ts";
 import { encodeRequest, UPGRADES_SUFFIX } from "../../../src/node/signer/remoteMessages.ts";
 import { SignerService } from "../../../src/node/signer/signerService.ts";
 import { fresh } from "../../../src/node/signer/slashingProtection.ts";
-import { Epoch, View } from "../../../src/protocol/scalars.ts";
+import * as Retire from "../../../src/protocol/Retire.ts";
+import { CommitteeId, Epoch, Height, View } from "../../../src/protocol/scalars.ts";
 import * as Upgrade from "../../../src/protocol/Upgrade.ts";
 import * as Vote from "../../../src/protocol/Vote.ts";
 import { SimulatedDisk } from "../../base/storage/simulatedFileSystem.ts";
@@ -34,6 +35,7 @@ async function startSigner() {
     genesis,
     isAllowed: () => Promise.resolve(false),
     isUpgradeAllowed: ({ rulesHash }) => allowed.has(rulesHash),
+    isRetirementAllowed: (retire) => allowed.has(Retire.hash(retire)),
     clock: manualClock(),
     logger,
     onFatal: (error) => expect.unreachable(String(error)),
@@ -74,6 +76,19 @@ it("SIGN-15: a remote signer signs only the upgrade that its operator has allowe
   expect(await signer.signUpgrade?.(upgrade)).toMatchObject({ refusal: { code: "disabled" } });
 });
 
+it("END-6: a remote signer signs only the retirement that its operator has allowed, and keeps signing votes", async () => {
+  const { allowed, service } = await startSigner();
+  const { signer } = connect(service);
+  const retire = { height: Height(100n), committee: CommitteeId(4n) };
+  allowed.add(Retire.hash(retire));
+  expect(await signer.signRetirement?.({ ...retire, height: Height(90n) })).toMatchObject({
+    refusal: { code: "unconfirmed" },
+  });
+  const signature = bls.sign(secretKey, Retire.digest(retire, domain));
+  expect(await signer.signRetirement?.(retire)).toEqual({ ok: true, signature });
+  expect(await signer.sign(vote)).toMatchObject({ ok: true });
+});
+
 it("SIGN-15: a signer that does not offer upgrades is never asked for one, and keeps signing votes", async () => {
   const { service } = await startSigner();
   const { signer, sent } = connect(service, (text) => text.replace(UPGRADES_SUFFIX, ""));
@@ -85,7 +100,10 @@ it("SIGN-15: a signer that does not offer upgrades is never asked for one, and k
 it("SIGN-15: a node of the first release gets a status without new fields", async () => {
   const { service } = await startSigner();
   const received: string[] = [];
-  const link = service.accept({ send: (bytes) => received.push(Buffer.from(bytes).toString()), close: () => undefined });
+  const link = service.accept({
+    send: (bytes) => received.push(Buffer.from(bytes).toString()),
+    close: () => undefined,
+  });
   link.received(encodeRequest({ type: "alive", node: "0123456789abcdef", isReady: true }));
   expect(Object.keys(JSON.parse(received[0] ?? "") as object)).toEqual(["type", "genesis", "isActive", "keys"]);
 });
