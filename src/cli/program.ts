@@ -10,6 +10,7 @@ import { addOpOrder, addOpTags } from "./commands/opProxies.ts";
 import { addOpSidecar } from "./commands/opSidecar.ts";
 import { addOpSigner } from "./commands/opSigner.ts";
 import { addDeploy, addDev, addRelayer, addVersion } from "./commands/programs.ts";
+import { addRetire } from "./commands/retire.ts";
 import { addFollow, addProve, addSubmit } from "./commands/shell.ts";
 import { addCommittee, addStake } from "./commands/stake.ts";
 import { addUpgrade } from "./commands/upgrade.ts";
@@ -35,6 +36,7 @@ export function createProgram(): Command {
       addSigner,
       addUpgrade,
       addResume,
+      addRetire,
       addL1Snapshot,
     ],
     "Stake:": [addStake, addCommittee],

@@ -181,7 +181,7 @@ describe("crema lease", { timeout: 90_000 }, () => {
     }
   });
 
-  it("lists leases, and what the state says about them if the logs are gone", async () => {
+  it("lists leases, also if the logs are gone", async () => {
     const wallet = await l1.stakers.fundedWallet();
     await mined(developmentTokenAt(l1.book.token, wallet).mint(wallet.address, parseEther("1000")));
     await buy("c.json", "--namespace", "7", ...keyOf(wallet));
@@ -190,8 +190,7 @@ describe("crema lease", { timeout: 90_000 }, () => {
     expect(await lease("list", "--lease", at("old.json"))).toMatchObject({ leases: [{ lease: "1" }, { lease: "3" }] });
     vi.spyOn(RpcProvider.prototype, "getLogs").mockResolvedValue([]);
     const blind = await lease("list", "--owner", wallet.address);
-    expect(blind["leases"]).toEqual([{ lease: "4", owner: mine.owner, state: "unknown" }]);
-    expect(String(blind["warnings"])).toContain("does not have all past events");
+    expect(blind).toEqual({ leases: [expect.objectContaining(mine)] });
     expect(await lease("list", "--lease", at("c.json"))).toMatchObject({ leases: [mine] });
   });
 });

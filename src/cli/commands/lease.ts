@@ -37,6 +37,15 @@ export function addLease(program: Command): void {
     .option("--days <count>", "how many days (default: as many as before, if they are on sale)", whole(1, DAYS_MAX));
   addPayment(renew).action(lazy(async () => (await import("../lease/purchase.ts")).renew));
 
+  const refund = lease
+    .command("refund")
+    .description("pay a lease's owner back for the days on which the network was down; anyone can do this")
+    .option("--lease <file>", LEASE_FILE, "lease.json")
+    .addOption(
+      new Option("--id <number>", "the lease's number, instead of a file").argParser(namespace).conflicts("lease"),
+    );
+  addNetwork(addAccountOptions(refund)).action(lazy(async () => (await import("../lease/refund.ts")).refund));
+
   const list = lease
     .command("list")
     .description("show the leases that are running or yet to start")
@@ -73,7 +82,8 @@ function addNetwork(command: Command): Command {
   const description = "the network's network.json, instead of --address-book and --l1-url (default: ./network.json)";
   return command
     .optionsGroup("Network:")
-    .addOption(new Option("--network <file>", description).env("CREMA_NETWORK_FILE"));
+    .addOption(new Option("--network <file>", description).env("CREMA_NETWORK_FILE"))
+    .option("--leases-book <file>", "use a further Leases contract that the network's rules name");
 }
 
 function namespace(text: string): bigint {

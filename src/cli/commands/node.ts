@@ -4,6 +4,7 @@ import { lazy } from "../../base/program/lazy.ts";
 import { addSettings, type Flags } from "../../base/program/options.ts";
 import { NODE_FIELDS } from "../../node/setup/nodeConfig.ts";
 import { SIGNER_PROCESS_FIELDS } from "../../node/setup/signerConfig.ts";
+import { addRetirementOptions } from "./retire.ts";
 import { addJsonOption, addL1Options } from "./sharedOptions.ts";
 
 /** `crema run` and `crema observer run`. */
@@ -37,6 +38,10 @@ export function addSigner(program: Command): void {
     .argument("<file>", "the rules")
     .requiredOption("--key-dir <directory>", "key directory of the signer")
     .action(lazy(async () => (await import("../node/signer.ts")).permitUpgrade));
+  addJsonOption(addRetirementOptions(signer.command("allow-retirement")))
+    .description("allow the signer to sign the end of the deployment; then run `crema retire sign` on the active node")
+    .requiredOption("--key-dir <directory>", "key directory of the signer")
+    .action(lazy(async () => (await import("../node/signer.ts")).permitRetirement));
 }
 
 /** `crema resume`: lets an operator vote to continue an expired or frozen chain. */

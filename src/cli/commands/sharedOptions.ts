@@ -31,6 +31,11 @@ export function addAccountOptions(command: Command): Command {
     .addOption(
       new Option("--wallet <kind>", "use a browser wallet, or a hardware wallet connected to one").choices(["browser"]),
     )
+    .addOption(
+      new Option("--calls-for <address>", "send nothing, and print the calls for this Safe or other account to make")
+        .argParser(l1Address)
+        .conflicts("wallet"),
+    )
     .optionsGroup("Safety:")
     .option("--dry-run", "check and explain the transaction without signing it")
     .option("--yes", "do not ask for confirmation, for scripts")

@@ -67,9 +67,13 @@ export function addValidator(program: Command): void {
   addTransactionAction(announcement, async () => (await import("../staking/validator.ts")).announce);
   addProfile(addValidatorOption(validator.command("set-profile")));
   const key = addValidatorOption(validator.command("set-key"))
-    .description("switch to a new voting key, starting with the next committee")
+    .description("switch to a new voting key; committees keep the old one for two days")
     .requiredOption("--registration <file>", "written by `register sign` with the new keys");
   addTransactionAction(key, async () => (await import("../staking/validator.ts")).setKey);
+  const answering = addValidatorOption(validator.command("answer")).description(
+    "keep the seat of a validator that has proposed no blocks, for another week",
+  );
+  addTransactionAction(answering, async () => (await import("../staking/seat.ts")).answer);
   const offering = addValidatorOption(validator.command("offer"))
     .description("offer the validator to another L1 account, which has to accept it")
     .requiredOption("--to <address>", "the new operator's account", recipientAddress);

@@ -13,6 +13,7 @@ import {
 import { atOneBlock } from "../../l1/rpc/atOneBlock.ts";
 import { DROPPED } from "../../l1/rpc/pastEvents.ts";
 import { mapInBatches, numbersFrom } from "../../l1/rpc/ranges.ts";
+import { readStoredLeases } from "../../l1/storedLeases.ts";
 import { openLeaseFile, soldLeasesOf } from "../../sdk/leaseFile.ts";
 import { columns, type Report } from "../output/report.ts";
 import { withL1, type Readable } from "../staking/connection.ts";
@@ -79,7 +80,10 @@ async function list(
   return { result: describe(shown, unseen, today), warnings };
 }
 
-/** `gap` is set only if the events do not account for the bandwidth that is leased for today or a later day. */
+/**
+ * Reads the state if the events do not account for the bandwidth that is leased for today or a later day. The contract of
+ * release 0.1.0 stores too little for that, and then `gap` is set.
+ */
 function readAll({ client: { provider }, book }: Readable, today: number, known: readonly SoldLease[]) {
   const contract = leasesAt(book.leases, provider);
   return atOneBlock(provider, async (blockTag) => {
@@ -95,7 +99,9 @@ function readAll({ client: { provider }, book }: Readable, today: number, known:
         running.reduce((sum, each) => sum + each.bytesPerSecond, 0) === Number(await contract.leased(day, { blockTag }))
       );
     });
-    return { leases, gap: fits.includes(false) ? gap : undefined };
+    if (!fits.includes(false)) return { leases, gap: undefined };
+    const stored = await readStoredLeases(provider, book.leases, today - DAYS_AHEAD_MAX, blockTag);
+    return stored === undefined ? { leases, gap } : { leases: stored.leases, gap: undefined };
   });
 }
 

@@ -16,6 +16,7 @@ export interface NetworkOptions extends ReportOptions {
   readonly network?: string;
   readonly addressBook?: string;
   readonly l1Url?: string;
+  readonly leasesBook?: string;
 }
 
 /** Takes whatever the options leave open from `network.json`. */
@@ -55,6 +56,8 @@ export async function readCalendar(l1: Readable): Promise<Calendar> {
 export function requireSameNetwork({ book }: Pick<Readable, "book">, file: LeaseFile, path: string): void {
   if (file.genesisHash !== book.genesisHash) throw new OptionError(`${path} is for another network: use a new file`);
   if (file.contract !== book.leases) {
-    throw new OptionError(`${path} is for the leases of contract ${file.contract}, not ${book.leases}: use a new file`);
+    throw new OptionError(
+      `${path} is for the leases of contract ${file.contract}, not ${book.leases}: use a new file, or choose that contract with --leases-book`,
+    );
   }
 }

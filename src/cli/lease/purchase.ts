@@ -10,8 +10,8 @@ import { messageOf } from "../../base/runtime/errors.ts";
 import { systemRandom } from "../../base/runtime/random.ts";
 import { TransactionError } from "../../l1/account.ts";
 import { leasesAt } from "../../l1/contracts.ts";
-import { readAddressBook } from "../../l1/deployment/addressBook.ts";
 import { requireGenuineLeases } from "../../l1/deployment/genuineLeases.ts";
+import { readLeasesBook } from "../../l1/deployment/leasesBook.ts";
 import { developmentLessee } from "../../l1/developmentLessee.ts";
 import {
   countLeases,
@@ -26,7 +26,7 @@ import { NamespaceId } from "../../protocol/scalars.ts";
 import { clientLeaseOf, LeaseFileError, soldLeasesOf, type LeaseFile } from "../../sdk/leaseFile.ts";
 import { submitterOf } from "../../sdk/transactions/lease.ts";
 import { report, type Report } from "../output/report.ts";
-import { withL1, type Account, type AccountOptions, type Readable } from "../staking/connection.ts";
+import { readBook, withL1, type Account, type AccountOptions, type Readable } from "../staking/connection.ts";
 import type { Plan } from "../staking/plan.ts";
 import { sendTransaction } from "../staking/transaction.ts";
 import {
@@ -172,7 +172,7 @@ function recentLeases({ client, book }: Readable, file: LeaseFile, { block }: Ca
 /** Finishes an interrupted purchase if that has paid, and otherwise makes a new one. */
 async function purchase(given: PaymentOptions, record: LeaseRecord, prepare: Prepare): Promise<void> {
   const options = withNetwork(given);
-  const book = readAddressBook(options.addressBook);
+  const book = readBook(options);
   if (options.leasesContract !== undefined && options.leasesContract !== book.leases) {
     throw new OptionError(`the Leases of ${options.addressBook} is ${book.leases}, not ${options.leasesContract}`);
   }
@@ -197,7 +197,9 @@ async function purchase(given: PaymentOptions, record: LeaseRecord, prepare: Pre
 
 async function plan(account: Account, options: PaymentOptions, record: LeaseRecord, prepare: Prepare): Promise<Plan> {
   const { client, book, token, address } = account;
-  const origin = options.leasesContract === undefined ? await requireGenuineLeases(client.provider, book) : "genuine";
+  const added = options.leasesBook === undefined ? undefined : readLeasesBook(options.leasesBook);
+  const origin =
+    options.leasesContract === undefined ? await requireGenuineLeases(client.provider, book, added) : "genuine";
   const calendar = await readCalendar(account);
   const { title, file, terms, notes } = await prepare(account, calendar);
   const { cost } = await quoteFor(account, terms, calendar);
@@ -213,8 +215,16 @@ async function plan(account: Account, options: PaymentOptions, record: LeaseReco
     terms: [
       ["bandwidth", rateText(bytesPerSecond)],
       ["period", `${daysText(terms)}${isLocal(account) ? ". A local network honours it at once" : ""}`],
-      ["you pay", `${token.exact(cost)}, and never more. There is no refund, even if you do not use the lease`],
+      ["you pay", `${token.exact(cost)}, and never more. There is no refund for bandwidth that you do not use`],
       ...notes,
+      ...(added === undefined
+        ? []
+        : [
+            [
+              "the contract",
+              `is number ${String(added.number)}. Nodes honour it only while their rules name it: see \`upgrade status\``,
+            ] as const,
+          ]),
       ...(origin === "unknown" ? [["NOT CHECKED", doubt] as const] : []),
     ],
     call: await leasesAt(book.leases, client.provider).lease.populateTransaction(...values),
@@ -226,8 +236,10 @@ async function plan(account: Account, options: PaymentOptions, record: LeaseReco
         throw new TransactionError("an earlier run has just paid for this, so nothing was sent: run this again");
       }
       record.save({ ...file, order: { ...terms, owner: address.toLowerCase(), afterBlock, afterLease } });
-      printNotice(`saved ${record.path}. If this is interrupted, run the same command again: it does not pay twice`);
+      const advice = ". If this is interrupted, run the same command again: it does not pay twice";
+      printNotice(`saved ${record.path}${options.callsFor === undefined ? advice : ""}`);
     },
+    afterCalls: `The calls fail if the price rises first, or after ${dateOf(firstDay - 1)} UTC. Once they are mined, run this command again to add the lease to ${record.path}.`,
     event: "Leased",
     done: async (event) => {
       const lease = soldLeaseOf(event);

@@ -1,4 +1,4 @@
-import { isError, type BaseWallet, type Signer } from "ethers";
+import { getAddress, isError, VoidSigner, type BaseWallet, type Signer } from "ethers";
 
 import type { Hex } from "../../base/codec/hex.ts";
 import { OptionError } from "../../base/program/options.ts";
@@ -8,6 +8,7 @@ import { developmentTokenAt, stakeTableAt, type DevelopmentToken, type StakeTabl
 import { readAddressBook, type AddressBook } from "../../l1/deployment/addressBook.ts";
 import { genuineCode } from "../../l1/deployment/contractCode.ts";
 import { CREATION_UNKNOWN, requireGenuineContracts } from "../../l1/deployment/genuineContracts.ts";
+import { readLeasesBook } from "../../l1/deployment/leasesBook.ts";
 import type { L1Client } from "../../l1/rpc/l1Client.ts";
 import { staking } from "../../l1/staking/staking.ts";
 import type { BrowserWallet } from "../browserWallet/browserWallet.ts";
@@ -18,6 +19,8 @@ import type { ReportOptions } from "../output/report.ts";
 export interface L1Options extends ReportOptions {
   readonly addressBook: string;
   readonly l1Url: string;
+  /** Replaces the address book's `Leases` with a further contract. */
+  readonly leasesBook?: string;
 }
 
 /** Options of every command that sends a transaction. */
@@ -25,6 +28,8 @@ export interface AccountOptions extends L1Options {
   readonly accountKeyFile?: string;
   readonly accountPasswordFile?: string;
   readonly wallet?: "browser";
+  /** The account for which calls are printed instead of sent. */
+  readonly callsFor?: Hex;
   /** Set by a command that has an account to use if the user names none. */
   readonly defaultAccount?: BaseWallet;
   readonly stakeTable?: Hex;
@@ -58,8 +63,13 @@ export function withL1<T>(options: L1Options, work: (l1: Readable) => Promise<T>
 
 /** Connects to L1 for the duration of `work`, with an account. Throws if the contracts are not genuine. */
 export async function withAccount<T>(options: AccountOptions, work: (account: Account) => Promise<T>): Promise<T> {
-  const { stakeTable, wallet } = options;
-  const key = wallet === undefined ? await busy("Opening the account", openKey(options), options) : undefined;
+  const { stakeTable, wallet, callsFor } = options;
+  const key =
+    callsFor !== undefined
+      ? new VoidSigner(getAddress(callsFor))
+      : wallet === undefined
+        ? await busy("Opening the account", openKey(options), options)
+        : undefined;
   return connected(options, async (client, book) => {
     if (stakeTable !== undefined && stakeTable !== book.stakeTable) {
       throw new OptionError(`the stake table of ${options.addressBook} is ${book.stakeTable}, not ${stakeTable}`);
@@ -78,7 +88,9 @@ export async function withAccount<T>(options: AccountOptions, work: (account: Ac
 function openKey({ accountKeyFile, accountPasswordFile, defaultAccount }: AccountOptions): Promise<BaseWallet> {
   if (accountKeyFile === undefined) {
     if (defaultAccount !== undefined) return Promise.resolve(defaultAccount);
-    throw new OptionError("no account specified: add --wallet browser or --account-key-file");
+    throw new OptionError(
+      "no account specified: add --wallet browser or --account-key-file, or --calls-for if it is a contract",
+    );
   }
   return openWallet(accountKeyFile, accountPasswordFile);
 }
@@ -103,12 +115,14 @@ async function withBrowserWallet<T>(
   }
 }
 
-async function connected<T>(
-  { addressBook, l1Url }: L1Options,
-  work: (client: L1Client, book: AddressBook) => Promise<T>,
-): Promise<T> {
+export function readBook({ addressBook, leasesBook }: Pick<L1Options, "addressBook" | "leasesBook">): AddressBook {
   const book = readAddressBook(addressBook);
-  const client = connectTo(l1Url, BigInt(book.chainId));
+  return leasesBook === undefined ? book : { ...book, leases: readLeasesBook(leasesBook).address };
+}
+
+async function connected<T>(options: L1Options, work: (client: L1Client, book: AddressBook) => Promise<T>): Promise<T> {
+  const book = readBook(options);
+  const client = connectTo(options.l1Url, BigInt(book.chainId));
   try {
     return await work(client, book);
   } finally {

@@ -1,5 +1,6 @@
 import type { Signature } from "ethers";
 
+import type { ContractName } from "../../l1/contracts.ts";
 import type { Report } from "../output/report.ts";
 import type { Account, AccountOptions } from "./connection.ts";
 
@@ -13,13 +14,15 @@ export interface Plan {
   readonly terms: readonly (readonly [string, string])[];
   readonly call: Call;
   /** The contract that is called. The default is the stake table. */
-  readonly contract?: "Leases";
+  readonly contract?: ContractName;
   /** Tokens that the contract takes from the account. */
   readonly payment?: Payment;
   /** The phrase that the user must type to confirm an irreversible transaction. */
   readonly phrase?: string;
   /** Runs once the user has agreed, before anything is signed. */
   readonly beforeSending?: () => Promise<void>;
+  /** What the user must know or do if the calls are printed for another account to make. */
+  readonly afterCalls?: string;
   /** The event that reports the result. */
   readonly event: string;
   readonly done: (event: EventValues) => Report | Promise<Report>;

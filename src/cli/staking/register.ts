@@ -95,6 +95,7 @@ export async function planRegistration(account: Account, options: SendOptions): 
     ],
     call: await table.register.populateTransaction(key, [...possession], options.commission, network),
     payment: { amount: terms.bond },
+    afterCalls: "Afterwards, `validator list --json` shows the validator's number beside its operator.",
     event: "ValidatorRegistered",
     done: (event) => ({
       text: `You have registered validator ${event("id")}.`,

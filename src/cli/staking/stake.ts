@@ -8,7 +8,7 @@ import { dueOf, isOpen, sharesFor, SLIPPAGE, type Due } from "../../l1/staking/s
 import { iso, type Token } from "../output/format.ts";
 import type { Account, AccountOptions, Readable } from "./connection.ts";
 import type { Plan } from "./plan.ts";
-import { commissionOf, validatorWithTerms, nameOf, now, payoutOf, riskOf, unbondingOf } from "./terms.ts";
+import { commissionOf, validatorWithTerms, nameOf, noticesOf, now, payoutOf, riskOf, unbondingOf } from "./terms.ts";
 
 interface PoolOptions extends AccountOptions {
   readonly validator: number;
@@ -30,6 +30,7 @@ export async function delegate(account: Account, options: PoolOptions): Promise<
   const id = options.validator;
   const amount = token.parse(options.amount);
   const [{ validator, terms }, all] = await Promise.all([validatorWithTerms(account, id), stakes.validators()]);
+  const [notices, lastHeight] = await Promise.all([stakes.notices(id), stakes.lastHeight()]);
   const namesakes = all.find((each) => each.id === id)?.namesakes ?? [];
   const backMs = now(terms) + terms.unbondingMs;
   const shares = sharesFor(amount, validator.stake, validator.shares);
@@ -44,6 +45,10 @@ export async function delegate(account: Account, options: PoolOptions): Promise<
       ["you get it back", `${unbondingOf(terms)} after you undelegate: on ${when(backMs)} at the earliest`],
       ["you can lose", riskOf(terms, amount, backMs, token)],
       ["the operator", `has staked ${token.show(validator.own)} here. Choose one that you trust`],
+      ...noticesOf(validator, notices),
+      ...(lastHeight === null
+        ? []
+        : [["ENDING", `this deployment ends with block ${lastHeight}, and pays no rewards after that`] as const]),
       ...(namesakes.length === 0
         ? []
         : [
@@ -59,6 +64,8 @@ export async function delegate(account: Account, options: PoolOptions): Promise<
       withPermit: (deadline, { v, r, s }) =>
         table.delegateWithPermit.populateTransaction(id, amount, least, deadline, v, r, s),
     },
+    afterCalls:
+      "The call fails if rewards raise the price of a share by 0.1% in the meantime. In that case, run this again.",
     event: "Delegated",
     done: () => ({
       text: `You staked ${token.exact(amount)} with ${nameOf(validator)}.`,
@@ -100,6 +107,7 @@ export async function planUndelegate(account: Account, options: UndelegateOption
         ],
     ...(isAll && { phrase: "take out everything" }),
     call: await table.undelegate.populateTransaction(id, wanted < owned ? wanted : owned),
+    afterCalls: "Afterwards, `stake show` lists the ticket.",
     event: "Undelegated",
     done: async (event) => {
       const number = BigInt(event("ticket"));

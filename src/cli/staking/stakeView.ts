@@ -3,11 +3,12 @@ import { formatEther, getAddress } from "ethers";
 import { setExitCode } from "../../base/program/exit.ts";
 import { busy } from "../../base/program/terminal.ts";
 import { when } from "../../base/runtime/when.ts";
+import { mapInBatches } from "../../l1/rpc/ranges.ts";
 import { dueOf } from "../../l1/staking/stakeRules.ts";
 import { ether, iso, type Token } from "../output/format.ts";
 import { table } from "../output/report.ts";
 import { withL1, type L1Options, type Readable } from "./connection.ts";
-import { nameOf, now, payoutOf, slashOf } from "./terms.ts";
+import { nameOf, noticesOf, now, payoutOf, slashOf } from "./terms.ts";
 import { reportWithWarnings } from "./warnings.ts";
 
 /** A billionth of the stake. */
@@ -23,11 +24,12 @@ export async function showStake(options: L1Options & { readonly owner: string })
     const { balance, wei, stakes, tickets, gap, unsearched } = found;
     const rows: (readonly [string, string])[] = [
       ["account", `${owner}, with ${token.show(balance)} and ${ether(wei)}`],
-      ...stakes.map(({ validator, name, amount, rewards, slash }): [string, string] => [
+      ...stakes.map(({ validator, name, amount, rewards, slash, notices }): [string, string] => [
         nameOf({ id: validator, name }),
         [
           `${token.show(amount)}${gainOf(amount, rewards, token)}`,
           ...(slash === undefined ? [] : [`SLASHED: ${slash}`]),
+          ...notices,
         ].join("; "),
       ]),
       ...tickets.map(({ ticket, validator, amount, least, fromMs, isOpen, isReady, slash }): [string, string] => [
@@ -50,8 +52,9 @@ export async function showStake(options: L1Options & { readonly owner: string })
         owner,
         balance: token.plain(balance),
         ether: formatEther(wei),
-        stakes: stakes.map(({ amount, rewards, slash = null, ...stake }) => ({
+        stakes: stakes.map(({ amount, rewards, slash = null, notices, ...stake }) => ({
           ...stake,
+          ...(notices.length > 0 && { notices }),
           amount: token.plain(amount),
           rewards: rewards === undefined ? null : token.plain(rewards),
           slash,
@@ -85,14 +88,16 @@ async function read({ stakes: source }: Readable, owner: string) {
     unsearched,
     balance: holdings.balance,
     wei: holdings.ether,
-    stakes: holdings.delegations.map(({ id, worth, rewards }) => {
+    stakes: await mapInBatches(holdings.delegations, async ({ id, worth, rewards }) => {
       const validator = of(id);
+      const notices = validator === undefined ? [] : noticesOf(validator, await source.notices(id));
       return {
         validator: id,
         name: validator?.name ?? "",
         amount: worth,
         rewards,
         slash: validator && slashOf(validator, terms),
+        notices: notices.map(([label, text]) => `${label}: ${text}`),
       };
     }),
     tickets: holdings.tickets.map((ticket) => {

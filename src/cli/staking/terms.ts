@@ -2,9 +2,10 @@ import { OptionError } from "../../base/program/options.ts";
 import { systemClock } from "../../base/runtime/clock.ts";
 import { span } from "../../base/runtime/span.ts";
 import { when } from "../../base/runtime/when.ts";
+import type { Notices } from "../../l1/staking/notices.ts";
 import type { Terms, Validator } from "../../l1/staking/stakeData.ts";
-import { cut, fullPenaltyFrom, highestPenalty, WAD, type Due } from "../../l1/staking/stakeRules.ts";
-import { penalty, percent, type Token } from "../output/format.ts";
+import { cut, fullPenaltyFrom, highestPenalty, isOpen, WAD, type Due } from "../../l1/staking/stakeRules.ts";
+import { iso, penalty, percent, type Token } from "../output/format.ts";
 import type { Readable } from "./connection.ts";
 
 /** Throws if there is no such validator. */
@@ -68,4 +69,30 @@ export function payoutOf({ least, amount }: Pick<Due, "least" | "amount">, token
 /** `21 days`. */
 export function unbondingOf({ unbondingMs }: Terms): string {
   return span(unbondingMs);
+}
+
+/** What delegators should know about a validator's work and its key, as pairs of a label and a sentence. */
+export function noticesOf(validator: Validator, notices: Notices): readonly (readonly [string, string])[] {
+  const { withheld, removableAtMs, newKeyAtMs } = notices;
+  if (!isOpen(validator)) return [];
+  const rows: (readonly [string, string])[] = [];
+  if (withheld > 0)
+    rows.push([
+      "PAY WITHHELD",
+      `${percent(withheld)} of its rewards are burned, because it missed its turns as leader`,
+    ]);
+  if (removableAtMs !== undefined && validator.hasSeat) {
+    const remedy = "unless it proposes a block, or its operator runs `validator answer`";
+    rows.push(["SEAT AT RISK", `it can lose its seat from ${when(removableAtMs)}, ${remedy}`]);
+  }
+  if (newKeyAtMs !== undefined) {
+    const escape = "Stake that is undelegated before then cannot be slashed for that key";
+    rows.push(["NEW KEY", `committees get its new voting key from ${when(newKeyAtMs)}. ${escape}`]);
+  }
+  return rows;
+}
+
+/** The same for `--json`. */
+export function noticesValue({ withheld, removableAtMs, newKeyAtMs }: Notices): Readonly<Record<string, unknown>> {
+  return { payWithheld: percent(withheld), removableAt: iso(removableAtMs), newKeyAt: iso(newKeyAtMs) };
 }

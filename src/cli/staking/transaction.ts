@@ -12,6 +12,7 @@ import { withAccount, type Account, type AccountOptions } from "./connection.ts"
 import { quoteCall, quotePayment } from "./gas.ts";
 import { earlierPayment, pay, requireTokens, spendingOf } from "./payment.ts";
 import type { EventValues, Plan, Planner } from "./plan.ts";
+import { callsFor, describeCalls } from "./printedCalls.ts";
 import { submit, type Fee } from "./submission.ts";
 
 /** Signals within this time count as one. Under npm, a Ctrl-C arrives twice: from the terminal, and forwarded. */
@@ -21,10 +22,27 @@ const REPEAT_MS = 1_000;
 export async function sendTransaction<O extends AccountOptions>(planOf: Planner<O>, options: O): Promise<void> {
   const result = await withAccount(options, async (account) => {
     const planning = explained(planOf(account, options), account.token.exact);
-    const { text, value } = await execute(account, options, await busy("Querying Ethereum", planning, options));
+    const plan = await busy("Querying Ethereum", planning, options);
+    const { text, value } = await (options.callsFor === undefined ? execute : prepare)(account, options, plan);
     return { text, value: account.warning === undefined ? value : { ...value, warnings: [account.warning] } };
   });
   report(options, result);
+}
+
+/** Checks and explains a plan, and leaves it to the owners of a contract account to agree. */
+async function prepare(account: Account, options: AccountOptions, plan: Plan): Promise<Report> {
+  const calls = await busy("Simulating the transaction", callsFor(account, plan), options);
+  const final = plan.phrase === undefined ? [] : [["ATTENTION", "this cannot be undone"] as const];
+  const terms = [...plan.terms, ...final, ...doubtsOf(account, plan)];
+  printNotice(`\n${plan.title}\n\n${paragraphs(terms, lineWidth())}\n`);
+  // A purchase must not be made without its key, so there are no calls unless that is saved.
+  if (options.dryRun === true) return dryRunOf(plan, terms);
+  await plan.beforeSending?.();
+  return describeCalls(account, plan, calls);
+}
+
+function dryRunOf({ title }: Plan, terms: Plan["terms"]): Report {
+  return { text: "nothing was sent", value: { dryRun: true, title, terms: Object.fromEntries(terms) } };
 }
 
 async function execute(account: Account, options: AccountOptions, plan: Plan): Promise<Report> {
@@ -32,9 +50,7 @@ async function execute(account: Account, options: AccountOptions, plan: Plan): P
   const checked = await busy("Simulating the transaction", check(account, plan), options);
   const terms = [...plan.terms, ...checked.terms, ...doubtsOf(account, plan)];
   printNotice(`\n${title}\n\n${paragraphs(terms, lineWidth())}\n`);
-  if (options.dryRun === true) {
-    return { text: "nothing was sent", value: { dryRun: true, title, terms: Object.fromEntries(terms) } };
-  }
+  if (options.dryRun === true) return dryRunOf(plan, terms);
   if (options.yes !== true) await confirm(plan.phrase);
   await requireUnchanged(account, checked);
   await plan.beforeSending?.();
@@ -43,7 +59,7 @@ async function execute(account: Account, options: AccountOptions, plan: Plan): P
     const waiting = { ...options, stop, fee: checked.fee };
     return payment === undefined ? submit(account, call, waiting) : pay(account, call, payment, waiting);
   });
-  const { text, value } = await plan.done(valuesOf(account, receipt, plan));
+  const { text, value } = await plan.done(valuesOf(receipt, plan));
   const { hash, blockNumber, fee } = receipt;
   return {
     text: `${text}\n(transaction ${hash})`,
@@ -155,10 +171,9 @@ async function requireUnchanged({ client, address }: Account, { sent, priceMax }
   }
 }
 
-function valuesOf({ book }: Account, { hash, logs }: TransactionReceipt, { event, contract }: Plan): EventValues {
+function valuesOf({ hash, logs }: TransactionReceipt, { event, contract, call }: Plan): EventValues {
   const abi = contractInterface(contract ?? "StakeTable");
-  const called = contract === undefined ? book.stakeTable : book.leases;
-  const own = logs.filter(({ address }) => address.toLowerCase() === called);
+  const own = logs.filter(({ address }) => address.toLowerCase() === call.to.toLowerCase());
   const found = own.map((log) => abi.parseLog(log)).find((log) => log?.name === event);
   if (found === undefined || found === null) throw new TransactionError(`L1 transaction ${hash} did not emit ${event}`);
   return (name) => String(found.args.getValue(name));

@@ -1,7 +1,9 @@
 import { getAddress } from "ethers";
 
 import type { Hex } from "../../base/codec/hex.ts";
+import { span } from "../../base/runtime/span.ts";
 import { when } from "../../base/runtime/when.ts";
+import { unlessReleased } from "../../l1/rpc/newerGetter.ts";
 import { percent, iso } from "../output/format.ts";
 import type { Account, AccountOptions } from "./connection.ts";
 import type { Plan } from "./plan.ts";
@@ -66,16 +68,27 @@ export async function announce(account: Account, { validator: id, registration }
 export async function setKey(account: Account, { validator: id, registration }: RegistrationOptions): Promise<Plan> {
   const { key, keyHash, possession } = readRegistration(registration, account);
   const { terms } = await validatorWithTerms(account, id);
+  const delayMs = Number((await unlessReleased(account.table.KEY_DELAY())) ?? 0n) * 1_000;
+  const from =
+    delayMs === 0
+      ? "the next committee"
+      : `the first committee that is created ${span(delayMs)} after this transaction`;
   return {
     title: `Give validator ${String(id)} the voting key ${keyHash}`,
     terms: [
-      ["takes effect", "with the next committee. Until then, the node still needs the old key"],
-      ["the old key", `can get the validator slashed for another ${unbondingOf(terms)}: keep it safe`],
+      ["takes effect", `with ${from}. Until that has taken over, the node still needs the old key`],
+      [
+        "the old key",
+        `can get the validator slashed until ${span(delayMs + terms.unbondingMs)} from now: keep it safe`,
+      ],
+      ...(delayMs === 0
+        ? []
+        : [["your delegators", "see the change, and have that time to leave. Tell them that it is yours"] as const]),
     ],
     call: await account.table.setKey.populateTransaction(id, key, [...possession]),
     event: "KeyChanged",
     done: () => ({
-      text: `Validator ${String(id)} will vote with key ${keyHash} starting with the next committee.`,
+      text: `Validator ${String(id)} will vote with key ${keyHash} starting with ${from}.`,
       value: { validator: id, keyHash },
     }),
   };

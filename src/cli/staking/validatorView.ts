@@ -11,7 +11,7 @@ import type { YieldEstimate } from "../../l1/staking/yields.ts";
 import { iso, penalty, percent, type Token } from "../output/format.ts";
 import { columns, table } from "../output/report.ts";
 import { withL1, type L1Options, type Readable } from "./connection.ts";
-import { commissionOf, slashOf } from "./terms.ts";
+import { commissionOf, noticesOf, noticesValue, slashOf } from "./terms.ts";
 import { ORDER, ORDERS } from "./validatorOrder.ts";
 import { reportWithWarnings } from "./warnings.ts";
 
@@ -71,6 +71,7 @@ export async function showValidator(options: L1Options & { readonly validator: n
     if (validator === undefined) throw new OptionError(`there is no validator ${String(id)}: see \`validator list\``);
     const { yields } = estimate;
     const slash = slashOf(validator, terms);
+    const notices = await busy("Reading the validator", stakes.notices(id), options);
     const result = {
       text: table([
         ["validator", String(id)],
@@ -81,6 +82,7 @@ export async function showValidator(options: L1Options & { readonly validator: n
         ],
         ["state", stateOf(validator)],
         ...(slash === undefined ? [] : [["slash", slash] as const]),
+        ...noticesOf(validator, notices),
         ["operator", validator.operator],
         ["voting key", `${keyHash} (hash)`],
         ["stake", token.show(validator.stake)],
@@ -96,7 +98,12 @@ export async function showValidator(options: L1Options & { readonly validator: n
             ] as const)
           : []),
       ]),
-      value: { ...valueOf(validator, terms, token, yields), keyHash, seat: seat === 0n ? null : Number(seat) - 1 },
+      value: {
+        ...valueOf(validator, terms, token, yields),
+        ...noticesValue(notices),
+        keyHash,
+        seat: seat === 0n ? null : Number(seat) - 1,
+      },
     };
     reportWithWarnings(options, result, warningsOf(estimate));
   });
