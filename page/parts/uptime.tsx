@@ -28,7 +28,8 @@ export function UptimeSection({ uptime, name }: { readonly uptime: Uptime; reado
         ))}
       </div>
       <p class="small faint under">
-        The share of epochs in which {name} signed or proposed blocks. A validator isn’t slashed for being offline.
+        The share of epochs in which {name} signed or proposed blocks. A validator isn’t slashed for being offline, but
+        it can lose rewards.
       </p>
     </Section>
   );

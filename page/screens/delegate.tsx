@@ -8,6 +8,7 @@ import { date, exactly, loss, number, penalty, percent, readAmount, share, span,
 import { Action } from "../parts/action.tsx";
 import { EmptyState, Head, Icon } from "../parts/basics.tsx";
 import { announce } from "../parts/notice.tsx";
+import { Notices, Retirement } from "../parts/notices.tsx";
 import { Namesakes, OneValidator } from "../parts/validator.tsx";
 import { WalletButton, WrongChain } from "../parts/walletButton.tsx";
 import { cut, fullPenaltyFrom, highestPenalty, isOpen, nameOf, type Market } from "../stakes.ts";
@@ -84,6 +85,8 @@ function Form({ market, validator }: FormProps): JSX.Element {
         text={<a href={`#/validators/${String(validator.id)}`}>See its record</a>}
       />
       <WrongChain />
+      <Retirement />
+      <Notices validator={validator} />
       <Namesakes validator={validator} />
       <Doubts answer={doubts} />
       {connected !== undefined && (
@@ -209,7 +212,8 @@ function Risk({ terms, validator, amount }: RiskProps): JSX.Element {
     <div class="risk">
       <h2>What you could lose</h2>
       <p class="soft">
-        Stake is slashed only if the validator signs two conflicting votes. There’s no penalty for being offline.
+        Stake is slashed only if the validator signs two conflicting votes. Being offline costs no stake, but it can
+        cost rewards.
       </p>
       <table class="plain">
         <tbody>

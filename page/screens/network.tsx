@@ -8,6 +8,7 @@ import { countIn, timeOf, useBlockFeed, type BlockFeed } from "../blockFeed.ts";
 import { EmptyState, Facts, Icon, Section } from "../parts/basics.tsx";
 import { BlocksTable } from "../parts/blocksTable.tsx";
 import { Lanes } from "../parts/lanes.tsx";
+import { Retirement } from "../parts/notices.tsx";
 import { PendingRules } from "../parts/pendingRules.tsx";
 import { SeatBar, votingPower } from "../parts/seatBar.tsx";
 import { useQuery, useNow } from "../store.ts";
@@ -31,6 +32,7 @@ export function NetworkScreen(): JSX.Element {
       <h1 class="sr">Network</h1>
       <Headline feed={feed} block={block} posted={posted} isPaused={isPaused} />
       <Proven feed={feed} />
+      <Retirement />
       <PendingRules isPaused={isPaused} />
       <section class="sec">
         <header>

@@ -27,6 +27,7 @@ import { ActionDialog } from "../parts/dialog.tsx";
 import { Field } from "../parts/field.tsx";
 import { Missing } from "../parts/gap.tsx";
 import { announce } from "../parts/notice.tsx";
+import { Notices, Retirement } from "../parts/notices.tsx";
 import { Slashed } from "../parts/slashed.tsx";
 import { Table } from "../parts/table.tsx";
 import { Status, ValidatorLink } from "../parts/validator.tsx";
@@ -162,6 +163,12 @@ function Stake({ market, holdings, isOwn, onChange }: StakeProps): JSX.Element {
   return (
     <>
       <Incomplete holdings={holdings} />
+      <Retirement />
+      {validators
+        .filter((validator) => delegations.some(({ id }) => id === validator.id))
+        .map((validator) => (
+          <Notices key={validator.id} validator={validator} />
+        ))}
       {validators.map((validator) => {
         const own = sum(exposed.filter(({ id }) => id === validator.id).map(({ amount }) => amount));
         return (

@@ -7,6 +7,7 @@ import { connection } from "../connection.ts";
 import { date, penalty, percent, share, span, time, tokens } from "../format.ts";
 import { Facts, Hash, Head, Icon, Loaded, Section, Source } from "../parts/basics.tsx";
 import { Missing } from "../parts/gap.tsx";
+import { Notices } from "../parts/notices.tsx";
 import { Slashed } from "../parts/slashed.tsx";
 import { UptimeSection } from "../parts/uptime.tsx";
 import { Namesakes, OneValidator, Status, Website } from "../parts/validator.tsx";
@@ -60,6 +61,7 @@ function About({ market: { terms, yields }, validator, onChange }: AboutProps): 
         )}
       </Head>
       <Slashed validator={validator} terms={terms} onChange={onChange} />
+      <Notices validator={validator} />
       <Namesakes validator={validator} />
       <Changes validator={validator} unbondingMs={terms.unbondingMs} />
       <div class="bar">
