@@ -1,6 +1,6 @@
-import { secondsToDay } from "../l1/reader.ts";
+import { DAY_SECONDS, secondsToDay } from "../l1/reader.ts";
 import { standalone, type Draft } from "./drafts.ts";
-import type { Duty } from "./duty.ts";
+import type { Duty, Sources } from "./duty.ts";
 import { committeeArguments, encodeCall } from "./encode.ts";
 import type { LeaseContracts } from "./leaseContracts.ts";
 
@@ -33,7 +33,7 @@ export function createPay(leases: LeaseContracts): Duty {
     const drafts: Draft[] = [];
     for (const { number, address } of await leases.all(state, sources)) {
       // The rules may name a wrong address, which must not hold up the other contracts.
-      const isDue = await l1.hasUnclaimedPay(address, time).catch((error: unknown) => {
+      const isDue = await isPayDue(address, time, sources).catch((error: unknown) => {
         if (number === 0) throw error;
         sources.logger.warn("cannot read a Leases contract that the rules name", { number, address, error });
         return false;
@@ -47,4 +47,13 @@ export function createPay(leases: LeaseContracts): Duty {
     }
     return drafts;
   };
+}
+
+/** While yesterday waits for its totals, L1 would still accept a call that settles only older days without leases. */
+async function isPayDue(leases: string, time: bigint, { l1, attendance }: Sources): Promise<boolean> {
+  if (!(await l1.hasUnclaimedPay(leases, time))) return false;
+  const address = await attendance.attendanceOf(leases);
+  const proven = address === undefined ? undefined : await attendance.proven(address);
+  const isWaiting = proven !== undefined && proven.begunAt !== 0n && secondsToDay(proven.until) < secondsToDay(time);
+  return !isWaiting || l1.hasUnclaimedPay(leases, time - DAY_SECONDS);
 }
