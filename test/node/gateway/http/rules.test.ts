@@ -36,3 +36,20 @@ it("API-4: a running gateway follows the limits in force, for stated and chunked
   expect(await submit(large + 1, false)).toBe("transaction-too-large");
   expect(await (await fetch(`${url}/v1/status`)).json()).toMatchObject({ limits });
 });
+
+it("API-4: the limit in force also applies to methods that no route accepts", async () => {
+  const { queries } = memoryNode(new Chain([makeCommittee(1)]));
+  const api = await createApi({ queries, config, clock: systemClock, logger: silentLogger });
+  onTestFinished(() => api.close());
+  const url = await api.listen({ host: "127.0.0.1", port: 0 });
+  const statusOf = async (method: string, bytes: number): Promise<number> => {
+    const headers = { "content-type": "application/json" };
+    const response = await fetch(`${url}/v1/status`, { method, headers, body: "0".padEnd(bytes) });
+    await response.arrayBuffer();
+    return response.status;
+  };
+  const longest = bodyLimit(config.limits);
+  for (const method of ["PUT", "PATCH", "DELETE"]) {
+    expect([await statusOf(method, longest), await statusOf(method, longest + 1)]).toEqual([405, 413]);
+  }
+});

@@ -16,7 +16,8 @@ export function bodyLimit({ transactionBytesMax }: BlockLimits): number {
 /** Refuses longer bodies. Fastify's own limit is fixed at startup, but this one grows with the rules. */
 export function limitBodies(app: FastifyInstance, bytesMax: () => number): void {
   app.addHook("preParsing", ({ method, headers }, reply, body, done) => {
-    if (method !== "POST") done(null, body);
+    // Fastify parses the body of any other method, even if the route then refuses that method.
+    if (method === "GET" || method === "HEAD") done(null, body);
     else if (headers["transfer-encoding"] !== undefined) done(null, counted(body, bytesMax()));
     else if (Number(headers["content-length"] ?? 0) <= bytesMax()) done(null, body);
     else {
