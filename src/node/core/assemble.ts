@@ -14,6 +14,7 @@ import { EvidenceLog } from "../forks/evidenceLog.ts";
 import { ForkGuard } from "../forks/forkGuard.ts";
 import { ResumeCollector } from "../forks/resumption.ts";
 import { Mesh } from "../mesh/mesh.ts";
+import { messageBytesMax } from "../mesh/message.ts";
 import { RecordProofs } from "../rules/recordProofs.ts";
 import { RuleKeeper } from "../rules/ruleKeeper.ts";
 import { UpgradeCollector } from "../rules/upgradeCollector.ts";
@@ -60,6 +61,7 @@ export async function assemble(ports: CorePorts, options: CoreOptions): Promise<
     transport,
     thread,
     limits: LIMITS_MAX,
+    unaskedBytesMax: () => messageBytesMax((rules.adopted?.certified ?? rules.latest).rules.limits),
     logger,
     onFailure: (error) => supervisor.fail(error),
     onFault: (error) => supervisor.endStage(error),
@@ -69,12 +71,13 @@ export async function assemble(ports: CorePorts, options: CoreOptions): Promise<
 
   const retentionHeights = retentionOf(options);
   const fetcher = new Fetcher(clock, random, () => [...memberSources(mesh), ...gateways]);
-  const payloads = new Payloads({ chain, fetcher, config, logger, retentionHeights, committees });
+  const bytesMax = (): number | undefined => rules.current?.rules.limits.payloadBytesMax;
+  const payloads = new Payloads({ chain, fetcher, config, logger, retentionHeights, committees, bytesMax });
   const writer = new BlockWriter({ chain, payloads, supervisor, retentionHeights });
   const sync: SyncPorts = { clock, config, domain, bls, l1, chain, fetcher, payloads, committees, keys, writer };
 
   const proofs = new RecordProofs({ config, chain, payloads, fetcher });
-  const rules = new RuleKeeper({ ...environment, chain, committees, proofs, versionMax });
+  const rules: RuleKeeper = new RuleKeeper({ ...environment, chain, committees, proofs, versionMax });
   const upgrades = new UpgradeCollector(
     { ...environment, supervisor, keys, chain, mesh, rules, versionMax },
     await chain.upgradeSignatures(),

@@ -105,7 +105,7 @@ function outcomeOf(refusal: Mempool.Refusal): Exclude<SubmitOutcome, { kind: "ac
 
 /** Adds transactions that a member has forwarded. Returns whether any is new, or undefined if one is malformed. */
 export function acceptForwarded(
-  { clock, hasRecords = false, mempool, leases }: Omit<SubmissionPorts, "budget" | "bandwidth">,
+  { clock, limits, hasRecords = false, mempool, leases }: Omit<SubmissionPorts, "budget" | "bandwidth">,
   transactions: readonly Transaction.Transaction[],
   from: PeerId,
 ): boolean | undefined {
@@ -115,6 +115,8 @@ export function acceptForwarded(
     if (isOurs || !Transaction.open(transaction.envelope).ok) return undefined;
     // The sender may not have seen the handover that closed this namespace.
     if (hasRecords && transaction.namespace === HandoverRecord.NAMESPACE) continue;
+    // UPGRADE-9: the sender may know rules with a higher limit. Hashing is what costs time, so this comes first.
+    if (transaction.envelope.length > limits.transactionBytesMax) continue;
     // The sender may have seen a lease on L1 that this node does not know yet. The transaction then joins the sender's queue.
     const claimed = leases.claim(transaction, BigInt(clock.wallMs()));
     const { source, untilMs } = (claimed.ok ? claimed.claim : undefined) ?? {

@@ -53,6 +53,8 @@ export interface MeshOptions {
   readonly transport: Transport;
   readonly thread: Thread;
   readonly limits: BlockLimits;
+  /** UPGRADE-9: the longest message that is decoded, unless it is a response. */
+  readonly unaskedBytesMax?: () => number;
   readonly logger: Logger;
   /** Called when the disk or the signer fails. The node must then stop. */
   readonly onFailure: (error: unknown) => void;
@@ -210,6 +212,12 @@ export class Mesh {
     // LIMIT-6: unsolicited responses are not decoded, because decoding costs far more than sending.
     const isWanted = (): boolean => type !== "answer" || this.#asked.has(keyOf(from, answeredNumber(bytes)));
     if (!isWanted()) return;
+    // The sender is not penalized, because it may know rules that this node has not read yet.
+    const isTooLong = type !== "answer" && bytes.length > (this.#options.unaskedBytesMax?.() ?? Infinity);
+    if (isTooLong) {
+      this.#options.transport.rest(from);
+      return;
+    }
     const isTaken = this.work(from, type === undefined ? "bulk" : URGENCIES[type], bytes.length, () => {
       if (!isWanted()) return;
       const decoded = decode(bytes, this.#options.limits);

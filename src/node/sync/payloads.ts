@@ -34,6 +34,8 @@ export interface PayloadPorts {
   /** How many recent blocks keep their payloads. Undefined keeps all payloads. */
   readonly retentionHeights: bigint | undefined;
   readonly committees: Pick<Committees, "get">;
+  /** The longest payload that the next block may have. Undefined while its rules are unknown. */
+  readonly bytesMax?: () => number | undefined;
 }
 
 /** Fetches and saves the payloads of final blocks. DA-4: honest members have them. */
@@ -67,7 +69,8 @@ export class Payloads {
       if (place === undefined) missing.push(header);
       else places.set(hash, place);
     }
-    const search = new Search(missing, newest);
+    const isNext = headers[0]?.parent === Header.hash(chain.tip?.header ?? chain.genesis);
+    const search = new Search(missing, newest, isNext && !headers.slice(0, -1).some(Header.isHandover));
     const workers = Array.from({ length: REQUESTS }, () => this.#work(search, places, signal));
     if ((await Promise.all(workers)).includes(false)) return undefined;
     return headers.map((header) => ({
@@ -112,10 +115,19 @@ export class Payloads {
       const header = wanted.get(block);
       const layout = header && (await this.#layoutOf(header));
       if (header === undefined || layout === undefined) continue;
+      if (search.hasNextRules && this.#isTooLong(payload)) return "false";
       if (disperse(payload, layout).commitment !== header.payload) return "false";
       found.set(block, await this.#save(header, payload));
     }
     return found.size > 0 ? { value: found } : "useless";
+  }
+
+  /**
+   * UPGRADE-9: checking a payload takes time in proportion to its length. Limits only grow, so this one also holds for all
+   * stored blocks.
+   */
+  #isTooLong({ length }: Uint8Array): boolean {
+    return length > (this.#ports.bytesMax?.() ?? Infinity);
   }
 
   #save(header: Header.Header, payload: Uint8Array): Promise<PayloadPlace> {
@@ -172,6 +184,7 @@ export class Payloads {
       const layout = await this.#layoutOf(header);
       const given = answer.kind === "payloads" ? answer.payloads.find((one) => one.block === block) : undefined;
       if (given === undefined || layout === undefined) return "useless";
+      if (this.#isTooLong(given.payload)) return "false";
       if (disperse(given.payload, layout).commitment !== header.payload) return "false";
       await chain.restorePayload(header, given.payload);
       return { value: true };
@@ -187,12 +200,15 @@ export class Payloads {
 /** The payloads that are still missing, shared by all requests. */
 class Search {
   readonly newest: Height;
+  /** Whether the rules for this node's next block apply to all of these. */
+  readonly hasNextRules: boolean;
   /** Blocks whose payloads a source does not have. */
   readonly missing = new Set<Hash>();
   #left: Header.Header[];
 
-  constructor(headers: readonly Header.Header[], newest: Height) {
+  constructor(headers: readonly Header.Header[], newest: Height, hasNextRules: boolean) {
     this.#left = [...headers];
+    this.hasNextRules = hasNextRules;
     this.newest = newest;
   }
 

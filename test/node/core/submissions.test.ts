@@ -180,6 +180,13 @@ describe("a transaction forwarded by a member", () => {
     expect([...ports.mempool.queues.keys()]).toEqual([peerOf(1)]);
   });
 
+  it("UPGRADE-9: is dropped unread if it exceeds the limit in force, because the sender may know newer rules", () => {
+    const ports = portsOf();
+    const { transactionBytesMax } = config.limits;
+    expect(acceptForwarded(ports, [plain(1, transactionBytesMax)], peerOf(1))).toBe(false);
+    expect(acceptForwarded(ports, [plain(1, transactionBytesMax - 1)], peerOf(1))).toBe(true);
+  });
+
   it("WIRE-1: is rejected if it is malformed", () => {
     expect(acceptForwarded(portsOf(), [{ namespace, envelope: Uint8Array.of(255) }], peerOf(1))).toBeUndefined();
   });

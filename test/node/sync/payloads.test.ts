@@ -70,6 +70,20 @@ describe("payloads of final blocks", () => {
     expect(liar.blamed).toEqual(liar.asked.map(() => "payloads"));
   });
 
+  it("UPGRADE-9: are refused unchecked above the limit in force, unless other rules may apply to them", async () => {
+    const source = ownerOf("a", blocks);
+    const { ports, until } = await syncWorld([source], { payloadBytesMax: payload.length - 1 });
+    const control = new AbortController();
+    const refused = ports.payloads.fetchMissing(headers, Height(4n), control.signal);
+    await settle();
+    control.abort();
+    expect([await refused, source.blamed]).toEqual([undefined, ["payloads"]]);
+    // The branch of a resume need not follow this node's newest block.
+    expect(await until(ports.payloads.fetchMissing(headers.slice(1), Height(4n), never))).toHaveLength(3);
+    const exact = await fetchMissing([source], Height(4n), { payloadBytesMax: payload.length });
+    expect(exact.lengths).toEqual(whole);
+  });
+
   it("LIMIT-2: are not stored unless they were requested", async () => {
     const other = blockOf(chainOf(1, 7n, withPayload).map(Header.hash), 0);
     const given = [...blocks, other].map((block) => ({ block, payload }));

@@ -52,6 +52,8 @@ export interface SyncWorld {
 export interface SyncOptions {
   readonly l1?: Partial<L1View>;
   readonly retentionHeights?: bigint;
+  /** The limit of the rules for the next block. Without it, they are unknown. */
+  readonly payloadBytesMax?: number;
 }
 
 const STEP_MS = 50;
@@ -64,7 +66,15 @@ export async function syncWorld(sources: readonly Source[], options: SyncOptions
   const fetcher = new Fetcher(clock, seededRandom(1n), () => sources);
   const committees = { get: (id: CommitteeId) => Promise.resolve(l1.committee(id)) };
   const { retentionHeights } = options;
-  const payloads = new Payloads({ chain, fetcher, config, logger: silentLogger, retentionHeights, committees });
+  const payloads = new Payloads({
+    chain,
+    fetcher,
+    config,
+    logger: silentLogger,
+    retentionHeights,
+    committees,
+    bytesMax: () => options.payloadBytesMax,
+  });
   const announced: Height[] = [];
   const writer = new BlockWriter({
     chain,
