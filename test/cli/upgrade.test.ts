@@ -65,6 +65,11 @@ describe("crema upgrade", () => {
     expect(Rules.problems(draft, status.rules, config)).toEqual([]);
   });
 
+  it("drafts rules above the number of pending ones that have expired", async () => {
+    status = upgradeStatus({ lapsedNumber: 6 });
+    expect(readRulesFile(fileWith((await upgrade("draft")).stdout)).number).toBe(7);
+  });
+
   it("shows the differences, and signs only after consent", async () => {
     const { stderr } = await upgrade("sign", fileWith(), "--dry-run");
     expect(stderr).toMatch(/\nversion +1 +2\nlimits.transactionBytesMax +4,096 +8,192\n/);

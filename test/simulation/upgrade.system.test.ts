@@ -141,6 +141,20 @@ describe("an upgrade", () => {
     await network.check();
   });
 
+  it("UPGRADE-7: rules that lapse keep their number", async () => {
+    const network = new Network({ protocolVersion: 2 });
+    const { config, scheduler } = network.world;
+    await network.start();
+    // No handover falls into a window of one millisecond.
+    const notBeforeMs = Math.round(config.genesisTimeMs + scheduler.nowMs + 4_000);
+    await network.sign({ notBeforeMs, expiresMs: notBeforeMs + 1 });
+    await network.until(() => network.core(0).upgrades().pending !== undefined);
+    expect(network.core(0).upgrades().lapsedNumber).toBeUndefined();
+    await network.until(() => network.core(0).upgrades().pending === undefined);
+    await network.epochs(1n);
+    expect(network.core(0).upgrades()).toMatchObject({ rules: { number: 0 }, lapsedNumber: 1 });
+  });
+
   it("UPGRADE-8: a node that ran the first release until after the upgrade votes again on its old store", async () => {
     const network = new Network();
     const late = network.machine(LIGHT);

@@ -46,12 +46,12 @@ export async function showUpgrades(options: NodeOptions): Promise<void> {
 export async function draftRules(
   options: NodeOptions & { readonly noticeDays: number; readonly validDays: number },
 ): Promise<void> {
-  const { rules, pending } = (await askNode(options)).status;
+  const { rules, pending, lapsedNumber = 0 } = (await askNode(options)).status;
   if (rules.version > Rules.VERSION_MAX) throw new ConfigError([unsupported(rules.version, Rules.VERSION_MAX)]);
   const notBeforeMs = Math.floor(systemClock.wallMs() / MINUTE_MS) * MINUTE_MS + options.noticeDays * DAY_MS;
   const draft = {
     ...rules,
-    number: Math.max(rules.number, pending?.rules.number ?? 0) + 1,
+    number: Math.max(rules.number, pending?.rules.number ?? 0, lapsedNumber) + 1,
     version: Math.max(rules.version, Rules.RECORD_VERSION),
     notBeforeMs,
     expiresMs: notBeforeMs + options.validDays * DAY_MS,

@@ -2,6 +2,7 @@ import { equalBytes } from "../../base/codec/hex.ts";
 import type { Bls } from "../../base/crypto/bls.ts";
 import type { Clock } from "../../base/runtime/clock.ts";
 import { every } from "../../base/runtime/every.ts";
+import type { Logger } from "../../base/runtime/logger.ts";
 import { Serial } from "../../base/runtime/serial.ts";
 import type { Supervisor } from "../../base/runtime/supervisor.ts";
 import type { L1View } from "../../l1/follower/l1View.ts";
@@ -30,6 +31,7 @@ export const NUMBER_STEP_MAX = 100;
 
 export interface CollectorPorts {
   readonly clock: Clock;
+  readonly logger: Logger;
   readonly config: ClusterConfig;
   readonly domain: Domain;
   readonly l1: L1View;
@@ -98,19 +100,32 @@ export class UpgradeCollector {
     return problems;
   }
 
-  /** Signs with each key that is in the current or the newest committee. The signatures are on disk when it resolves. */
+  /**
+   * Signs with each key that is in the current or the newest committee. The signatures are on disk when it resolves. A refusal
+   * means that no key has signed.
+   */
   async sign(rules: Rules.Rules): Promise<UpgradeRefusal | undefined> {
     const refused = this.check(rules);
     if (refused !== undefined) return refused;
-    for (const signer of this.#seatedSigners()) {
-      const result = await signer.signUpgrade?.(Upgrade.of(rules));
-      if (result?.ok !== true) return { code: "signer-refused", refusal: result?.refusal.code ?? "unsupported" };
-      const signed = { rules, key: signer.publicKey, signature: result.signature };
-      if (!this.#isSigned(signed)) return { code: "bad-signature" };
-      this.#signatures.add(signed);
-      await this.#save();
-      this.#send(this.#ports.mesh.connected(), [signed]);
+    const outcomes: (UpgradeRefusal | undefined)[] = [];
+    // A key that is being replaced may be disabled already.
+    for (const signer of this.#seatedSigners()) outcomes.push(await this.#signWith(signer, rules));
+    if (!outcomes.includes(undefined)) return outcomes[0];
+    for (const refusal of outcomes) {
+      if (refusal !== undefined)
+        this.#ports.logger.warn("one of this node's keys has not signed the rules", { refusal });
     }
+    return undefined;
+  }
+
+  async #signWith(signer: Signer, rules: Rules.Rules): Promise<UpgradeRefusal | undefined> {
+    const result = await signer.signUpgrade?.(Upgrade.of(rules));
+    if (result?.ok !== true) return { code: "signer-refused", refusal: result?.refusal.code ?? "unsupported" };
+    const signed = { rules, key: signer.publicKey, signature: result.signature };
+    if (!this.#isSigned(signed)) return { code: "bad-signature" };
+    this.#signatures.add(signed);
+    await this.#save();
+    this.#send(this.#ports.mesh.connected(), [signed]);
     return undefined;
   }
 
@@ -172,6 +187,7 @@ export class UpgradeCollector {
       since,
       ...(Rules.hasRecords(rules) && { recordsAbove: origin?.height ?? GENESIS_HEIGHT }),
       ...(isPending && { pending: { rules: adopted.certified.rules, height: adopted.height } }),
+      ...(adopted !== undefined && !isPending && { lapsedNumber: adopted.certified.rules.number }),
       committee: id,
       totalWeight,
       threshold: Upgrade.threshold(totalWeight),

@@ -49,6 +49,7 @@ export const upgradeStatus = z.object({
   since: Scalar.height,
   recordsAbove: Scalar.height.exactOptional(),
   pending: z.object({ rules, height: Scalar.height }).exactOptional(),
+  lapsedNumber: count.exactOptional(),
   committee: Scalar.committeeId,
   totalWeight: Scalar.uint64,
   threshold: Scalar.uint64,

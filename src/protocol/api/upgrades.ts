@@ -24,6 +24,8 @@ export interface UpgradeStatus {
   readonly recordsAbove?: Height;
   /** Rules that a handover has adopted, and that have not expired. `height` is the newest handover that has them. */
   readonly pending?: { readonly rules: Rules; readonly height: Height };
+  /** The number of rules that were pending when they expired. It stays taken, and so do all lower ones. */
+  readonly lapsedNumber?: number;
   readonly committee: CommitteeId;
   /** The committee's weight, and five sixths of it. Both are 0 while the committee is unknown. */
   readonly totalWeight: bigint;

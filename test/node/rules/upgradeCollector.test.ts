@@ -2,15 +2,16 @@ import { afterEach, describe, expect, it } from "vitest";
 
 import { expectPresent } from "../../../src/base/runtime/assert.ts";
 import type { Store } from "../../../src/base/storage/store.ts";
-import type { Message } from "../../../src/node/mesh/message.ts";
+import { encode, messageBytesMax, type Message } from "../../../src/node/mesh/message.ts";
 import { SIGNATURES_PER_KEY_MAX } from "../../../src/node/rules/signatures.ts";
 import { NUMBER_STEP_MAX, UPGRADE_REPEAT_MS } from "../../../src/node/rules/upgradeCollector.ts";
+import type { Signer } from "../../../src/node/signer/signer.ts";
 import type { Rules } from "../../../src/protocol/Rules.ts";
 import * as Upgrade from "../../../src/protocol/Upgrade.ts";
 import { rulesWith } from "../../protocol/upgrades/handovers.ts";
 import { fakeBls } from "../../support/fakeBls.ts";
 import { createMemoryStore } from "../../support/memoryStore.ts";
-import { domain, secrets } from "../engine/support/fourMembers.ts";
+import { config, domain, secrets } from "../engine/support/fourMembers.ts";
 import { isolatedCore, stopAll, type IsolatedCore } from "../engine/support/isolatedCore.ts";
 import { oneKey, plainSigner } from "../engine/support/plainSigner.ts";
 
@@ -29,13 +30,17 @@ const message = (...signatures: Upgrade.SignedUpgrade[]): Message => ({ type: "u
 const signersIn = ({ core }: IsolatedCore): unknown[] =>
   core.upgrades().signed.map((each) => [each.rules.number, ...each.signers]);
 
-function member(seat: number, store: Store = createMemoryStore()): Promise<IsolatedCore> {
+function signerOf(seat: number): Signer {
   const secret = secretOf(seat);
-  const keys = oneKey({
+  return {
     ...plainSigner(fakeBls, secret, domain),
     signUpgrade: (upgrade) =>
       Promise.resolve({ ok: true, signature: fakeBls.sign(secret, Upgrade.digest(upgrade, domain)) }),
-  });
+  };
+}
+
+function member(seat: number, store: Store = createMemoryStore()): Promise<IsolatedCore> {
+  const keys = oneKey(signerOf(seat));
   return isolatedCore(seat < secrets.length ? seat : undefined, { ports: { keys, store } });
 }
 
@@ -71,6 +76,33 @@ describe("signatures of an upgrade", () => {
       { code: "too-many-signed" },
       undefined,
     ]);
+  });
+
+  it.each([
+    [2, 3],
+    [3, 2],
+  ])("UPGRADE-11: a key that is disabled does not keep the node's other key from signing", async (...seats) => {
+    const signers = seats.map((seat): Signer => {
+      return seat === 3
+        ? signerOf(seat)
+        : { ...signerOf(seat), signUpgrade: () => Promise.resolve({ ok: false, refusal: { code: "disabled" } }) };
+    });
+    const node = await isolatedCore(3, { ports: { keys: { ...oneKey(signerOf(3)), signers: () => signers } } });
+    expect(await node.core.signUpgrade(rules)).toBeUndefined();
+    expect(signersIn(node)).toEqual([[1, 4n]]);
+  });
+
+  it("UPGRADE-9: are not decoded in a message that is longer than the rules allow", async () => {
+    const node = await member(3);
+    const padded = (length: number): Uint8Array => {
+      const bytes = new Uint8Array(length);
+      bytes.set(encode(message()));
+      return bytes;
+    };
+    await node.hearBytes(padded(messageBytesMax(config.limits) + 1));
+    expect(node.penalties).toEqual([]);
+    await node.hearBytes(padded(messageBytesMax(config.limits)));
+    expect(node.penalties).toEqual(["malformed-message"]);
   });
 
   it("UPGRADE-11: a node says why it does not sign", async () => {
