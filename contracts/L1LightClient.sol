@@ -245,6 +245,10 @@ contract L1LightClient is LightClient, IL1LightClient {
         return _checkResumeCommittee(committee, type(uint64).max);
     }
 
+    function _isAboveEnd(uint64 height) internal view override returns (bool) {
+        return _trust.isEnding && height > lastHeight;
+    }
+
     function _afterAdvance() internal override {
         if (!_trust.isEnding) return;
         if (_state.height > lastHeight) revert LightClientAboveLastHeight(_state.height, lastHeight);

@@ -24,7 +24,8 @@ abstract contract LightClient is ILightClient, IRetirable {
     /// @param file Keys of the installed committee.
     /// @param isFrozen Whether the client was frozen since the last resume.
     /// @param trustedFrom The lowest committee that is still trusted.
-    /// @param keepsCheckpoints Whether proofs work although the client is frozen, because no fork is suspected.
+    /// @param keepsCheckpoints Whether proofs work although the client is frozen, because no fork is suspected. A
+    /// retirement leaves it as it is, so that other chains can still tell a fork from a stall.
     /// @param isRetired See `IRetirable`.
     /// @param isEnding Whether a last height is set. It is here because `advance` reads this slot anyway.
     struct Trust {
@@ -100,6 +101,11 @@ abstract contract LightClient is ILightClient, IRetirable {
     /// @dev Called at the end of `advance`.
     function _afterAdvance() internal virtual {}
 
+    /// @dev Whether the deployment is known to end below this height.
+    function _isAboveEnd(uint64) internal view virtual returns (bool) {
+        return false;
+    }
+
     /* THE MAIN PATH */
 
     /// @inheritdoc ILightClient
@@ -156,7 +162,7 @@ abstract contract LightClient is ILightClient, IRetirable {
     /// @inheritdoc ILightClient
     function isFinal(Header calldata header, Certificate calldata certificate) external view returns (bool) {
         if (_trust.isFrozen || block.timestamp >= _state.trustedUntil) return false;
-        if (header.committee != _state.committee || !_isNumbered(header)) return false;
+        if (header.committee != _state.committee || !_isNumbered(header) || _isAboveEnd(header.height)) return false;
         return _isSigned(header, certificate, header.hash(), _trust.file);
     }
 
@@ -309,7 +315,7 @@ abstract contract LightClient is ILightClient, IRetirable {
 
     /// @dev END-2. Trust in the committee ends too, so contracts and programs that only know of expiry stop as well.
     function _retire() internal {
-        (_trust.isRetired, _trust.keepsCheckpoints) = (true, true);
+        _trust.isRetired = true;
         _state.trustedUntil = uint48(Math.min(_state.trustedUntil, block.timestamp));
         emit LightClientRetired(_state.height);
     }
@@ -338,7 +344,8 @@ abstract contract LightClient is ILightClient, IRetirable {
     /// @inheritdoc ILightClient
     function checkpointAt(uint256 position) public view returns (bytes32) {
         if (position < RING_SIZE) return _ring[position];
-        return position == RING_SIZE && (!_trust.isFrozen || _trust.keepsCheckpoints) ? _last : bytes32(0);
+        bool isKept = !_trust.isFrozen || _trust.keepsCheckpoints || _trust.isRetired;
+        return position == RING_SIZE && isKept ? _last : bytes32(0);
     }
 
     /// @inheritdoc ILightClient

@@ -99,7 +99,10 @@ contract RemoteLightClient is LightClient, IRemoteLightClient {
 
         // Unless L1 has simply advanced, it may have abandoned blocks that this client accepted. Freezing again also
         // updates `frozenAt`, so that an older proof of L1's state cannot lift the new freeze.
-        if (isResumed || (l1.height <= _state.height && !(trust.isRetired && last == _last))) _freeze();
+        bool isAhead = l1.height <= _state.height && !(trust.isRetired && last == _last);
+        // END-4: L1 may have retired after a fork that this client missed, and nobody can freeze it later.
+        bool isForked = trust.isFrozen && !trust.keepsCheckpoints;
+        if (isResumed || isAhead || isForked) _freeze();
         _state.epochShift = l1.epochShift;
         (_trust.isFrozen, _trust.keepsCheckpoints, _trust.trustedFrom) = (false, false, trust.trustedFrom);
         _store(last, latest.blockHash, l1.height, Math.min(block.timestamp, l1.freshAt));

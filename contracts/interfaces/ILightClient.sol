@@ -141,8 +141,8 @@ interface ILightClient {
 
     /* VIEWS */
 
-    /// @notice Whether the installed committee is still trusted and has finalized this block, at any height. Reverts if
-    /// the certificate's bitmap or signature is malformed.
+    /// @notice Whether the installed committee is still trusted and has finalized this block, at any height up to the
+    /// deployment's end. Reverts if the certificate's bitmap or signature is malformed.
     function isFinal(Header calldata header, Certificate calldata certificate) external view returns (bool);
 
     /// @notice The hash of a checkpoint, or zero if there is none. Nothing can be proven against a frozen client,
