@@ -17,6 +17,8 @@ import * as Upgrade from "../../src/protocol/Upgrade.ts";
 import * as RecordProof from "../../src/protocol/upgrades/recordProof.ts";
 import { includedIn } from "../support/included.ts";
 import { PAYLOADS_DIRECTORY } from "./disk.ts";
+import type { FaultCounts } from "./faults.ts";
+import { Forgeries } from "./forgeries.ts";
 import type { Machine } from "./machine.ts";
 import { judge, whileRunning } from "./verdict.ts";
 import { quickConfig, World } from "./world.ts";
@@ -139,6 +141,20 @@ describe("an upgrade", () => {
     await network.inForce(2);
     expect(network.world.trace.applied.filter(({ rules }) => rules === Rules.hash(replaced))).toEqual([]);
     await network.check();
+  });
+
+  it("UPGRADE-5, ATTEND-1: no block with a false record or false totals becomes final", async () => {
+    const network = new Network({ protocolVersion: 2, epochLength: 2 });
+    const { world } = network;
+    const counts: FaultCounts = {};
+    const forger = network.machine(2);
+    // With a signing record, it would stop at the first signature that it has forged.
+    forger.isRecordless = true;
+    forger.forge = new Forgeries(world, counts).leader(forger);
+    await network.start();
+    await network.until(() => (counts["forgedBlocks"] ?? 0) >= 8);
+    await network.epochs(1n);
+    expect(await judge(world, [0, 1, LIGHT], new Set(), false, [])).toEqual([]);
   });
 
   it("UPGRADE-7: rules that lapse keep their number", async () => {
