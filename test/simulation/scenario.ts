@@ -168,7 +168,9 @@ async function becomesLive(
   const heights = honest.map((index) => world.heights[index] ?? 0n);
   const goal = heights.reduce((a, b) => (a > b ? a : b), 0n) + BLOCKS_AFTER_STABILIZATION;
   await world.run(stabilizationMs + START_MS);
-  const awaited = Array.from({ length: 5 }, () => users.offer()).filter((offered) => offered !== undefined);
+  const awaited = Array.from({ length: 5 }, () => users.offer(undefined, true)).filter(
+    (offered) => offered !== undefined,
+  );
   const isThere = (): boolean => honest.every((index) => (world.heights[index] ?? 0n) >= goal);
   const deadlineMs = stabilizationMs + LIVENESS_MS;
   await world.run(deadlineMs, isThere);

@@ -33,14 +33,20 @@ export class Users {
   }
 
   /**
-   * Submits `before` or a new transaction to an honest node. Returns the transaction, or undefined if the node is down.
+   * Submits `before` or a new transaction to an honest node. Returns the transaction, or undefined if the node is down. A
+   * patient user tries again for as long as that node is overloaded.
    */
-  offer(before?: Transaction.Transaction): Transaction.Transaction | undefined {
+  offer(before?: Transaction.Transaction, isPatient = false): Transaction.Transaction | undefined {
     const machine = this.#world.machines[pick(this.#random, this.#honest) ?? -1];
     const transaction = before ?? this.#transaction();
     if (machine?.engine === undefined || !machine.isUp) return undefined;
     this.offered.add(`${String(transaction.namespace)}/${toHex(transaction.envelope)}`);
-    void machine.engine.submit(transaction);
+    const submit = (): void => {
+      void machine.engine?.submit(transaction).then((outcome) => {
+        if (isPatient && outcome.kind === "overloaded") this.#world.scheduler.after(outcome.retryAfterMs, submit);
+      });
+    };
+    submit();
     return transaction;
   }
 
