@@ -5,7 +5,7 @@ import { hash, hex } from "../payload.ts";
 import { feeParametersOf, operatorFeeOf, scalarsOf, type SystemConfig } from "./systemConfig.ts";
 
 /** The forks whose blocks can be checked, oldest first. */
-const FORKS = ["ecotone", "fjord", "granite", "holocene", "isthmus", "jovian"] as const;
+const FORKS = ["ecotone", "fjord", "granite", "holocene", "isthmus", "jovian", "karst"] as const;
 export type Fork = (typeof FORKS)[number];
 
 /** Ecotone's rules include those of earlier forks. */
