@@ -1,0 +1,31 @@
+import type { Settings } from "./settings.ts";
+
+/*
+ * Crema's own switches are listed among the forks in the settings (CHAIN-8). A sidecar ignores settings with an unknown field,
+ * and could then confirm a chain of its own. If it finds an unknown fork instead, it raises an alert and stops signing.
+ */
+
+/** From this time on, blocks are binary and may have several parts (PART-1). */
+export const ENTRIES_2 = "crema_entries_2";
+/** The chain has left Crema (LEAVE-1). The time is always in the past. */
+export const SUSPENDED = "crema_suspended";
+
+/** The names in `forks` that this version understands, and that op-node does not list. */
+export const SWITCHES: ReadonlySet<string> = new Set([ENTRIES_2, SUSPENDED]);
+
+type Forks = Pick<Settings, "forks">;
+
+/** The format of the entries for a block with this timestamp, in seconds. */
+export function entryFormat({ forks }: Forks, timestamp: bigint): 1 | 2 {
+  const from = forks[ENTRIES_2];
+  return from !== undefined && timestamp >= from ? 2 : 1;
+}
+
+export function isSuspended({ forks }: Forks): boolean {
+  return SUSPENDED in forks;
+}
+
+/** Whether this is the name of a switch, of this version or a later one. */
+export function isSwitch(fork: string): boolean {
+  return fork.startsWith("crema_");
+}
