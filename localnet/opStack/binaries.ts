@@ -1,11 +1,13 @@
 import { existsSync } from "node:fs";
 
 import { StartError, type Binaries } from "../options.ts";
+import type { ExecutionClient } from "./executionClient.ts";
+import { opGeth as createOpGeth } from "./opGeth.ts";
 
 const SOURCES =
-  "These programs are not in any package registry. Build them with Go from their public source: " +
-  "`make op-node op-batcher` in https://github.com/ethereum-optimism/optimism at d317e96c2a, " +
-  "and `make geth` in https://github.com/ethereum-optimism/op-geth at 7b56c73157.";
+  "These programs are not in any package registry. Crema is tested with op-node and op-batcher from " +
+  "https://github.com/ethereum-optimism/optimism at op-node/v1.19.6, " +
+  "and with https://github.com/ethereum-optimism/op-geth at v1.101702.3-rc.7.";
 
 /** Finds the binaries at OP_NODE, OP_GETH and OP_BATCHER. Throws a `StartError` that explains what is missing. */
 export function findBinaries(env: Readonly<Record<string, string | undefined>>): Binaries {
@@ -22,4 +24,9 @@ export function findBinaries(env: Readonly<Record<string, string | undefined>>):
   throw new StartError(
     `an OP Stack chain needs op-node and op-geth, but ${missing.join(" and ")} ${verb} not set. ${SOURCES}`,
   );
+}
+
+/** The execution client that a chain's sets run. */
+export function executionClientOf({ opGeth }: Binaries): ExecutionClient {
+  return createOpGeth(opGeth);
 }

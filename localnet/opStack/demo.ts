@@ -7,6 +7,7 @@ import type { Processes } from "../processes.ts";
 import type { Progress } from "../progress.ts";
 import { startChain, startChainL1 } from "./chain.ts";
 import { openReader, type SeenBlock } from "./reader.ts";
+import { readSoftware } from "./software.ts";
 import { startTraffic } from "./traffic.ts";
 
 /** The chain id and namespace of the chain that `npm start -- --op-stack` runs. */
@@ -24,11 +25,12 @@ export interface DemoPorts {
 }
 
 /** Runs an OP Stack chain with two sequencers, a follower and simulated users. Resolves at its first block. */
-export async function runDemoChain(ports: DemoPorts, binaries: Binaries): Promise<void> {
+export async function runDemoChain(ports: DemoPorts, paths: Binaries): Promise<void> {
   const { network, processes, progress, signal } = ports;
   const { layout, book, leases } = network;
   progress.step("starting an OP Stack chain with two sequencers and a follower");
-  const l1 = await startChainL1(processes, layout, signal);
+  const binaries = await readSoftware(paths);
+  const l1 = await startChainL1(processes, layout, binaries, signal);
   const lease = leases.find(({ namespace }) => namespace === NamespaceId(BigInt(DEMO_CHAIN_ID)));
   const client = await network.client(0);
   const crema = { networkFile: layout.networkFile, genesisHash: book.genesisHash, client, lease };

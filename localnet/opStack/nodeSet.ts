@@ -1,18 +1,17 @@
-import { execFile } from "node:child_process";
-import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { promisify } from "node:util";
 
 import { SigningKey } from "ethers";
 
 import { toHex } from "../../src/base/codec/hex.ts";
 import { createRpc, type Rpc } from "../../src/base/http/rpcClient.ts";
-import { messageOf } from "../../src/base/runtime/errors.ts";
 import { systemRandom } from "../../src/base/runtime/random.ts";
 import { writeSecret } from "../layout.ts";
-import { StartError, type Binaries } from "../options.ts";
+import type { Binaries } from "../options.ts";
 import type { Processes } from "../processes.ts";
 import { createService, type Service } from "../service.ts";
+import { executionClientOf } from "./binaries.ts";
+import type { ClientSetup, ExecutionClient } from "./executionClient.ts";
 
 /** The ports that a set's services listen on. */
 export interface SetPorts {
@@ -46,13 +45,14 @@ export interface NodeSet {
   readonly enode: string;
   readonly rpc: Rpc;
   readonly node: Rpc;
+  /** `geth` is the execution client, whichever program that is. */
   readonly services: { readonly geth: Service; readonly node: Service };
   readonly links: Links;
   /** Resets the execution client's database to genesis. The client must be stopped. */
   reset(): Promise<void>;
 }
 
-/** The URLs that a set's services use to reach each other and the outside. Changes apply when a service next starts. */
+/** How a set's services are set up, and how they reach each other. Changes apply when a service next starts. */
 export interface Links {
   /** The execution client's authenticated port. */
   engine: string;
@@ -62,6 +62,14 @@ export interface Links {
   through: (url: string) => string;
   /** Additional sidecar settings. */
   sidecar: Readonly<Record<string, string>>;
+  /** Whether a sequencer's op-node asks its sidecar about each block. */
+  hasConductor: boolean;
+  /** op-node's p2p flags. Without any, p2p is disabled. */
+  p2pFlags: readonly string[];
+  /** Additional flags for op-node. */
+  nodeFlags: readonly string[];
+  /** Additional flags for the execution client. */
+  clientFlags: readonly string[];
 }
 
 export interface SetOptions {
@@ -75,6 +83,8 @@ export interface SetOptions {
   readonly logs: string;
   readonly chainId: number;
   readonly l1Url: string;
+  /** The forks of L1, for an op-node that needs them. */
+  readonly l1ConfigFile?: string;
   /** How many blocks behind the L1 head a sequencer builds. */
   readonly l1Depth: number;
   /** Whether a sequencer's op-node asks a sidecar about each block. */
@@ -87,7 +97,6 @@ const HOST = "127.0.0.1";
 const SECRET_BYTES = 32;
 /** Longer than both a standby's delay and Crema's worst-case latency. */
 const CONDUCTOR_TIMEOUT = "25s";
-const OUTPUT_BYTES_MAX = 1024 * 1024;
 
 /** Creates a set and its secrets. The caller must write the genesis and rollup files before starting it. */
 export function createNodeSet(options: SetOptions): NodeSet {
@@ -103,17 +112,29 @@ export function createNodeSet(options: SetOptions): NodeSet {
     peers: url(ports.peers),
     through: (address) => address,
     sidecar: {},
+    hasConductor: options.hasSidecar,
+    p2pFlags: [],
+    nodeFlags: [],
+    clientFlags: [],
   };
   const rpc = createRpc({ url: url(ports.rpc) });
   const node = createRpc({ url: url(ports.node) });
   const files = { genesisFile: join(folder, "genesis.json"), rollupFile: join(folder, "rollup.json"), jwtFile };
-  const start = { ...options, folder, files, p2pKey, links };
+  const client = executionClientOf(options.binaries);
+  const setup: ClientSetup = {
+    ...options,
+    ...files,
+    folder,
+    dataDir: join(folder, client.engineKind),
+    host: HOST,
+    p2pKey,
+  };
   const program = (part: "geth" | "node", args: () => readonly string[], isReady: () => Promise<boolean>): Service =>
     createService(
       processes,
       `${name}.${part}`,
       () => ({
-        command: part === "geth" ? options.binaries.opGeth : options.binaries.opNode,
+        command: part === "geth" ? client.command : options.binaries.opNode,
         args: args(),
         env: {},
         cwd: folder,
@@ -135,16 +156,19 @@ export function createNodeSet(options: SetOptions): NodeSet {
     sidecarUrl: url(ports.sidecar),
     // An enode uses the public key without its format prefix byte.
     enode: `enode://${SigningKey.computePublicKey(p2pKey).slice(4)}@${HOST}:${ports.p2p}`,
-    reset: () => initialize(options.binaries.opGeth, join(folder, "geth"), files.genesisFile),
+    reset: () => {
+      rmSync(setup.dataDir, { recursive: true, force: true });
+      return client.initialize(setup);
+    },
     services: {
       geth: program(
         "geth",
-        () => gethArguments(start),
+        () => [...client.argumentsFor(setup), ...links.clientFlags],
         async () => (await rpc.call("eth_chainId", [])) !== undefined,
       ),
       node: program(
         "node",
-        () => nodeArguments(start),
+        () => nodeArguments({ ...options, files, links, client }),
         async () => (await node.call("optimism_syncStatus", [])) !== undefined,
       ),
     },
@@ -152,29 +176,13 @@ export function createNodeSet(options: SetOptions): NodeSet {
 }
 
 interface Start extends SetOptions {
-  readonly folder: string;
   readonly files: Pick<NodeSet, "jwtFile" | "rollupFile">;
-  readonly p2pKey: string;
-  readonly links: NodeSet["links"];
+  readonly links: Links;
+  readonly client: ExecutionClient;
 }
 
-function gethArguments({ folder, files, ports, chainId, p2pKey, peers }: Start): readonly string[] {
-  const config = join(folder, "geth.toml");
-  // Peers gossip transactions, so any sequencer can include any of them.
-  writeFileSync(config, `[Node.P2P]\nStaticNodes = ${JSON.stringify(peers())}\n`);
-  return [
-    ...["--config", config, "--datadir", join(folder, "geth"), "--networkid", String(chainId)],
-    ...["--syncmode", "full", "--gcmode", "archive", "--state.scheme", "hash", "--ipcdisable"],
-    ...["--nodiscover", "--nat", "none", "--port", String(ports.p2p), "--nodekeyhex", p2pKey.slice(2)],
-    ...["--http", "--http.port", String(ports.rpc), "--http.api", "eth,net,web3,txpool,debug"],
-    ...["--ws", "--ws.port", String(ports.rpc), "--ws.api", "eth", "--ws.origins", "*"],
-    ...["--authrpc.port", String(ports.engine), "--authrpc.jwtsecret", files.jwtFile],
-    // By default, a transaction that arrives after block building has started waits for the next block.
-    ...["--miner.recommit", "100ms", "--rollup.disabletxpoolgossip=false"],
-  ];
-}
-
-function nodeArguments({ files, ports, links, l1Url, isSequencer, hasSidecar, l1Depth }: Start): readonly string[] {
+function nodeArguments(start: Start): readonly string[] {
+  const { files, ports, links, client, l1Url, l1ConfigFile, isSequencer, l1Depth } = start;
   const conductor = [
     ...["--conductor.enabled", "--conductor.rpc", `http://${HOST}:${ports.sidecar}`],
     ...["--conductor.rpc-timeout", CONDUCTOR_TIMEOUT],
@@ -182,17 +190,13 @@ function nodeArguments({ files, ports, links, l1Url, isSequencer, hasSidecar, l1
   return [
     ...["--l1", links.through(l1Url), "--l1.trustrpc", "--l1.beacon.ignore"],
     ...["--l1.http-poll-interval", "500ms", "--l1.epoch-poll-interval", "2s"],
-    ...["--l2", links.engine, "--l2.jwt-secret", files.jwtFile, "--rollup.config", files.rollupFile],
-    ...["--rpc.addr", HOST, "--rpc.port", String(ports.node), "--rpc.enable-admin", "--p2p.disable"],
+    ...(l1ConfigFile === undefined ? [] : ["--rollup.l1-chain-config", l1ConfigFile]),
+    ...["--l2", links.engine, "--l2.jwt-secret", files.jwtFile, "--l2.enginekind", client.engineKind],
+    ...["--rollup.config", files.rollupFile],
+    ...["--rpc.addr", HOST, "--rpc.port", String(ports.node), "--rpc.enable-admin"],
+    ...(links.p2pFlags.length === 0 ? ["--p2p.disable"] : links.p2pFlags),
     ...(isSequencer ? ["--sequencer.enabled", "--sequencer.l1-confs", String(l1Depth)] : []),
-    ...(isSequencer && hasSidecar ? conductor : []),
+    ...(isSequencer && links.hasConductor ? conductor : []),
+    ...links.nodeFlags,
   ];
-}
-
-async function initialize(opGeth: string, folder: string, genesisFile: string): Promise<void> {
-  rmSync(folder, { recursive: true, force: true });
-  const args = ["init", "--datadir", folder, "--state.scheme", "hash", genesisFile];
-  await promisify(execFile)(opGeth, args, { maxBuffer: OUTPUT_BYTES_MAX }).catch((error: unknown) => {
-    throw new StartError(`op-geth rejected ${genesisFile}: ${messageOf(error)}`);
-  });
 }

@@ -110,14 +110,15 @@ export function firstSettings(
   genesisHash: string,
   /** The checkers' keys, by name. */
   checkers: ReadonlyMap<string, Key>,
+  changes: Partial<Settings.Settings> = {},
 ): Settings.Settings {
-  const old = { regolith: 0, canyon: 0, delta: 0, ecotone: 0 };
   return Settings.parse({
     serial: 1,
     signatures: Math.min(SIGNATURES, checkers.size),
     checkers: [...checkers].map(([name, { publicKey }]) => ({ name, key: toHex(publicKey) })),
-    forks: spec.fjord === null ? old : { ...old, fjord: spec.fjord, granite: spec.fjord },
+    forks: spec.forks,
     continueFrom: { number: 0, hash: toHash(genesisHash) },
+    ...changes,
   });
 }
 
