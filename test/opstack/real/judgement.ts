@@ -5,7 +5,8 @@ import { z } from "zod";
 import { percentile } from "../../../localnet/chainWatch.ts";
 import type { ChainSet } from "../../../localnet/opStack/chain.ts";
 import { until } from "../../support/until.ts";
-import { type Stage } from "./world.ts";
+import { GAP_MS_MAX, type Scenario } from "./scenario.ts";
+import type { Stage } from "./world.ts";
 
 /** The period in which a scenario's fault was active, on this process's clock. */
 export interface Span {
@@ -32,7 +33,7 @@ const answer = z.object({
   ms: z.number(),
   time: z.string(),
 });
-const SAFE_TIMEOUT_MS = 120_000;
+const SAFE_TIMEOUT_MS = 60_000;
 
 /** The longest time within a span in which the reader saw no new block. */
 export function longestGapMs({ reader }: Pick<Stage, "reader">, { fromMs, toMs }: Span): number {
@@ -48,8 +49,7 @@ export function longestGapMs({ reader }: Pick<Stage, "reader">, { fromMs, toMs }
  * transaction must still be the same. Each difference is attributed to the scenario in which the reader saw it.
  */
 export async function judge(stage: Stage, spans: readonly Span[]): Promise<readonly Result[]> {
-  const { reader, chain, traffic, say } = stage;
-  const source = chain.sets.find(({ isSequencer }) => !isSequencer)!;
+  const { reader, chain, traffic, say, follower: source } = stage;
   const last = reader.newest()?.number ?? 0;
   if (chain.batcher === undefined) say("Without OP_BATCHER, no blocks reach L1, so derivation is not tested.");
   else {
@@ -68,17 +68,23 @@ export async function judge(stage: Stage, spans: readonly Span[]): Promise<reado
   );
   const replacedMs = [...replaced].map((number) => reader.blocks.get(number)?.seenMs ?? 0);
   // Anything that happens between two scenarios is attributed to the earlier one.
-  const ends = spans.map((_, index) => spans[index + 1]?.fromMs ?? Infinity);
-  return spans.map((span, index) => {
-    const [from, to] = [index === 0 ? 0 : span.fromMs, ends[index]!];
+  const firsts = spans.filter(({ name }, index) => spans[index - 1]?.name !== name);
+  return firsts.map(({ name, fromMs }, index) => {
+    const [from, to] = [index === 0 ? 0 : fromMs, firsts[index + 1]?.fromMs ?? Infinity];
     const within = (times: readonly number[]): number => times.filter((time) => time >= from && time < to).length;
-    return {
-      name: span.name,
-      longestGapMs: longestGapMs(stage, span),
-      replaced: within(replacedMs),
-      lost: within(lost),
-    };
+    const gaps = spans.filter((span) => span.name === name).map((span) => longestGapMs(stage, span));
+    return { name, longestGapMs: Math.max(...gaps), replaced: within(replacedMs), lost: within(lost) };
   });
+}
+
+/** Returns a sentence for each promise that a scenario's result breaks. */
+export function faultsOf(result: Result, scenario: Pick<Scenario, "gapMsMax" | "givesUp">): readonly string[] {
+  const { name, longestGapMs: gapMs, replaced, lost } = result;
+  const { gapMsMax = GAP_MS_MAX, givesUp = false } = scenario;
+  return [
+    ...(replaced + lost > 0 && !givesUp ? [`${name}: ${replaced} blocks replaced, ${lost} transactions lost`] : []),
+    ...(gapMs > gapMsMax ? [`${name}: the chain stalled for ${gapMs} ms, and the limit is ${gapMsMax} ms`] : []),
+  ];
 }
 
 /** The time from op-node's commit request to the sidecar's response, for each block that a set got confirmed since the given time. */

@@ -2,17 +2,18 @@ import { rmSync } from "node:fs";
 
 import { createLayout } from "../../../localnet/layout.ts";
 import { findBinaries } from "../../../localnet/opStack/binaries.ts";
-import type { Binaries } from "../../../localnet/options.ts";
+import { readSoftware, type Software } from "../../../localnet/opStack/software.ts";
 import { createProcesses } from "../../../localnet/processes.ts";
 import { whole } from "../../../src/base/program/options.ts";
 import { commandLine, list } from "../../support/commandLine.ts";
+import { SCENARIOS } from "./registry.ts";
 import { runScenarios } from "./run.ts";
-import { SCENARIOS } from "./scenarios.ts";
 
 interface Options {
   readonly only?: readonly string[];
   readonly list?: boolean;
-  readonly kills: number;
+  readonly kills?: number;
+  readonly bail?: boolean;
   readonly dataDir?: string;
   readonly json?: boolean;
 }
@@ -20,13 +21,14 @@ interface Options {
 /** As in `sysexits.h`: a required service is unavailable. */
 const EXIT_UNAVAILABLE = 69;
 
-const { only, kills, dataDir, json, ...rest } = commandLine(
+const { only, kills, bail, dataDir, json, ...rest } = commandLine(
   "test:opstack",
-  "injects faults into an OP Stack chain of real op-nodes; exits with 1 if a confirmed block or transaction is lost",
+  "injects faults into an OP Stack chain of real op-nodes; exits with 1 if it stalls, or loses a confirmed block or transaction",
 )
   .option("--only <names>", "these scenarios only, separated by commas", list(String))
   .option("--list", "list the scenarios and exit")
   .option("--kills <n>", "kill the active sequencer n times instead of running the scenarios", whole(1, 10_000))
+  .option("--bail", "stop at the first failure")
   .option("--data-dir <directory>", "keep everything here instead of in a temporary directory")
   .parse()
   .opts<Options>();
@@ -42,16 +44,16 @@ if (unknown.length > 0) {
   process.exit(2);
 }
 
-function binariesOrEnd(): Binaries {
+async function binariesOrEnd(): Promise<Software> {
   try {
-    return findBinaries(process.env);
+    return await readSoftware(findBinaries(process.env));
   } catch (error) {
     console.error(error instanceof Error ? error.message : error);
     return process.exit(EXIT_UNAVAILABLE);
   }
 }
 
-const binaries = binariesOrEnd();
+const binaries = await binariesOrEnd();
 const processes = createProcesses();
 const layout = createLayout(dataDir);
 let isFine = false;
@@ -61,13 +63,13 @@ try {
     layout,
     binaries,
     scenarios: chosen,
-    isSteady: only === undefined,
+    isSteady: only === undefined && kills === undefined,
     kills,
+    bails: bail === true,
   });
   isFine = report.failures.length === 0;
   for (const failure of report.failures) console.error(`FAILED: ${failure}`);
-  const { steady, scenarios } = report;
-  console.log(JSON.stringify({ steady, scenarios }, null, json === true ? 0 : 2));
+  console.log(JSON.stringify(report, null, json === true ? 0 : 2));
 } catch (error) {
   console.error(error);
 } finally {

@@ -1,72 +1,32 @@
-import { execFile } from "node:child_process";
-import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { promisify } from "node:util";
 
-import { hexlify, parseEther, toQuantity, Wallet, type Wallet as Account } from "ethers";
-import { z } from "zod";
+import { parseEther, Wallet } from "ethers";
 
-import { writeSecret } from "../../../localnet/layout.ts";
-import type { ChainOptions, ChainSet } from "../../../localnet/opStack/chain.ts";
-import { toHex } from "../../../src/base/codec/hex.ts";
+import type { ChainSet } from "../../../localnet/opStack/chain.ts";
 import { systemRandom } from "../../../src/base/runtime/random.ts";
 import { NamespaceId } from "../../../src/protocol/scalars.ts";
 import { until } from "../../support/until.ts";
 import { createCable } from "./cable.ts";
 import { deposit } from "./deposits.ts";
 import { startEngine, type Lie } from "./engine.ts";
-import { steadyOf } from "./judgement.ts";
 import { buildsWrongBlocks, forgesDeposit, hurries, refusesBlocks } from "./lies.ts";
-import { checkBlocks, orderByCommittee } from "./ordering.ts";
+import { asOwner } from "./owner.ts";
+import { FORK_GAP_MS_MAX, GAP_MS_MAX, LARGE_THROTTLE, type Scenario } from "./scenario.ts";
+import { balanceOf, headOf, killActive, putInCharge, relink, restartSidecar, sendData, settled } from "./steps.ts";
 import { blocks, type Stage } from "./world.ts";
 
-/** Marks the part of a scenario in which the fault is active. */
-export type During = (act: () => Promise<void>) => Promise<void>;
-
-export interface Scenario {
-  readonly name: string;
-  /** One line for `--list`. */
-  readonly what: string;
-  /** Set if the scenario needs its own chain. */
-  readonly chain?: Partial<ChainOptions>;
-  /** The scenario abandons confirmed blocks on purpose, so it runs only when selected by name. */
-  readonly givesUp?: boolean;
-  readonly run: (stage: Stage, during: During) => Promise<void>;
-}
-
-const syncStatus = z.object({ unsafe_l2: z.object({ number: z.number() }) });
-const amount = z.string().transform(BigInt);
 const AWAY_MS = 5_000;
-const execute = promisify(execFile);
+const OUTAGE_MS = 20_000;
+/** Long enough for a new chain to start and catch up with the clock. */
+const FORK_AFTER_SECONDS = 25;
 
-async function headOf({ node }: ChainSet): Promise<number> {
-  return syncStatus.parse(await node.call("optimism_syncStatus", [])).unsafe_l2.number;
-}
-
-/** Waits until every set has the newest block, and every sequencer builds. */
-export async function settled(stage: Stage): Promise<void> {
-  for (const set of stage.chain.sets) {
-    await until(
-      `${set.name} works`,
-      async () => {
-        if (!set.services.node.isRunning()) return false;
-        const isBehind = (await headOf(set)) + 1 < (stage.reader.newest()?.number ?? 0);
-        return !isBehind && (!set.isSequencer || (await set.node.call("admin_sequencerActive", [])) === true);
-      },
-      120_000,
-    );
-  }
-}
-
-/** Makes a sequencer the last submitter, so that it has the next turn. */
-async function putInCharge(stage: Stage, set: ChainSet): Promise<void> {
-  const other = stage.chain.sets.find((one) => one.isSequencer && one !== set)!;
-  if (stage.active() === set) return;
-  await other.sidecar?.kill();
-  await until(`${set.name} builds`, () => stage.active() === set);
-  await other.sidecar?.start();
-  await settled(stage);
-}
+/** Runs on the shared chain before anything else, while that chain is new. */
+export const FIRST_START: Scenario = {
+  name: "first-start",
+  what: "a new chain begins in an empty namespace",
+  gapMsMax: 2 * GAP_MS_MAX,
+  run: (stage, during) => during(() => blocks(stage, 15)),
+};
 
 /** Gives a set a lying execution client while `during` runs. */
 async function withLie(
@@ -94,48 +54,10 @@ async function withLie(
   await settled(stage);
 }
 
-/** Restarts op-node and the sidecar with a different execution client. */
-async function relink(set: ChainSet, engineUrl: string): Promise<void> {
-  set.links.engine = engineUrl;
-  await Promise.all([set.services.node.kill(), set.sidecar?.kill()]);
-  await set.start();
-}
-
-async function restartSidecar({ sidecar }: ChainSet): Promise<void> {
-  await sidecar?.kill();
-  await sidecar?.start();
-}
-
-/** Kills the active sequencer without warning. It comes back after a while. */
-export async function killActive(stage: Stage, during: During, awayMs = AWAY_MS): Promise<void> {
-  const set = stage.active();
-  await during(async () => {
-    await set.kill();
-    await Promise.all([delay(awayMs), blocks(stage, 3)]);
-    await set.start();
-  });
-  await settled(stage);
-}
-
-async function balanceOf({ rpc }: ChainSet, account: string): Promise<bigint> {
-  return amount.parse(await rpc.call("eth_getBalance", [account, "latest"]));
-}
-
-/** Signs more than 1 MB of transactions, which all become executable once the first one arrives. */
-async function largeTransactions(from: Account, chainId: number): Promise<readonly string[]> {
-  const signed = [];
-  for (let nonce = 0; nonce < 9; nonce++) {
-    const data = hexlify(systemRandom.bytes(120_000));
-    const fees = { gasLimit: 2_000_000, maxFeePerGas: parseEther("0.0000001"), maxPriorityFeePerGas: 1_000_000 };
-    signed.unshift(await from.signTransaction({ type: 2, chainId, nonce, to: from.address, data, ...fees }));
-  }
-  return signed;
-}
-
 /** Gets blocks confirmed that L1 will contradict, by leaving only checkers that do not object. */
 async function confirmForgery(stage: Stage, accomplice: string): Promise<void> {
   const [set, other] = [stage.active(), stage.standby()];
-  const follower = stage.chain.sets.find(({ isSequencer }) => !isSequencer)!;
+  const { follower } = stage;
   for (const each of [set, follower]) each.links.sidecar = { l1Check: "warn" };
   const engine = await startEngine(set.engineUrl, forgesDeposit(accomplice, parseEther("1000000")));
   await Promise.all([other.sidecar?.kill(), restartSidecar(follower), relink(set, engine.url)]);
@@ -145,11 +67,13 @@ async function confirmForgery(stage: Stage, accomplice: string): Promise<void> {
   await Promise.all([other.sidecar?.start(), restartSidecar(follower), engine.close()]);
 }
 
-export const SCENARIOS: readonly Scenario[] = [
+/** Faults that have halted OP Stack chains in the past. */
+export const FAULT_SCENARIOS: readonly Scenario[] = [
+  FIRST_START,
   {
     name: "killed-sequencer",
     what: "kill -9 to op-geth, op-node and sidecar of the active sequencer",
-    run: (stage, during) => killActive(stage, during),
+    run: (stage, during) => killActive(stage, during, AWAY_MS),
   },
   {
     name: "unready-sequencer",
@@ -171,6 +95,8 @@ export const SCENARIOS: readonly Scenario[] = [
   {
     name: "lagging-sequencer",
     what: "the active sequencer dies while the other one is several blocks behind",
+    // The gap includes the start of a sidecar.
+    gapMsMax: 3 * GAP_MS_MAX,
     run: async (stage, during) => {
       const [late, other] = [stage.standby(), stage.active()];
       await late.kill();
@@ -286,11 +212,12 @@ export const SCENARIOS: readonly Scenario[] = [
   {
     name: "crema-outage",
     what: "all validators freeze for 20 s",
+    gapMsMax: OUTAGE_MS + 2 * GAP_MS_MAX,
     run: async (stage, during) => {
       const { validators } = stage.network;
       await during(async () => {
         for (const { process } of validators) process?.signal("SIGSTOP");
-        await delay(20_000);
+        await delay(OUTAGE_MS);
         for (const { process } of validators) process?.signal("SIGCONT");
         // The chain catches up.
         await blocks(stage, 25);
@@ -341,21 +268,17 @@ export const SCENARIOS: readonly Scenario[] = [
     name: "large-block",
     what: "a block of 1 MB",
     run: async (stage, during) => {
-      const { chain } = stage;
-      const transactions = await largeTransactions(stage.spare, chain.spec.chainId);
-      const { rpc } = stage.active();
+      const { batcher, batching } = stage.chain;
+      await batcher?.kill();
+      batching.flags = LARGE_THROTTLE;
+      await batcher?.start();
+      await blocks(stage, 3);
       await during(async () => {
-        for (const bytes of transactions) await rpc.call("eth_sendRawTransaction", [bytes]);
-        await blocks(stage, 10);
+        const largest = Math.max(...(await sendData(stage, stage.spare, 9, 120_000)));
+        stage.say(`the largest block has ${String(largest)} bytes`);
+        if (largest < 1_000_000) throw new Error("no block has 1 MB");
+        await blocks(stage, 3);
       });
-      const follower = chain.sets.find(({ isSequencer }) => !isSequencer)!;
-      const sizes = [];
-      for (const { number } of [...stage.reader.blocks.values()].slice(-10)) {
-        const block = await follower.rpc.call("eth_getBlockByNumber", [toQuantity(number), false]);
-        sizes.push(Number(z.object({ size: z.string() }).parse(block).size));
-      }
-      stage.say(`the largest block has ${String(Math.max(...sizes))} bytes`);
-      if (Math.max(...sizes) < 1_000_000) throw new Error("no block has 1 MB");
       await settled(stage);
     },
   },
@@ -404,20 +327,15 @@ export const SCENARIOS: readonly Scenario[] = [
     name: "wrong-block",
     what: "a forged deposit is confirmed, because no checker objects; the owner continues the chain from L1's block",
     givesUp: true,
+    gapMsMax: 120_000,
     run: async (stage, during) => {
-      const { chain, layout, say } = stage;
+      const { chain, follower, say } = stage;
       const accomplice = Wallet.createRandom().address;
-      const follower = chain.sets.find(({ isSequencer }) => !isSequencer)!;
       await during(async () => {
         await confirmForgery(stage, accomplice);
         await until("L1 contradicts it", async () => (await balanceOf(follower, accomplice)) === 0n, 120_000);
         say("the chain has halted; the owner restarts it");
-        const keyFile = join(layout.dataDir, "owner.key");
-        writeSecret(keyFile, toHex(chain.owner.seed));
-        const network = ["--network", layout.networkFile, "--op-node", follower.nodeUrl];
-        const command = ["op-sidecar", "restart", ...network, "--owner-key", keyFile, "--yes"];
-        const { stdout, stderr } = await execute(process.execPath, ["src/cli/main.ts", ...command]);
-        for (const line of `${stderr}${stdout}`.trim().split("\n")) say(line);
+        await asOwner(stage, "restart", "--op-node", follower.nodeUrl, "--yes");
         await blocks(stage, 10, 120_000);
         // A reader that starts now must reach the same head.
         await restartSidecar(follower);
@@ -430,48 +348,19 @@ export const SCENARIOS: readonly Scenario[] = [
     },
   },
   {
-    name: "first-start",
-    what: "a new chain begins in an empty namespace",
-    chain: {},
-    run: (stage, during) => during(() => blocks(stage, 15)),
-  },
-  {
     name: "fork",
-    what: "the OP Stack forks, and the active sequencer was not updated",
-    chain: { fjordAfterSeconds: 30, isOutdated: (index) => index === 0 },
+    what: "Karst activates, and the active sequencer was not updated",
+    chain: { forks: { afterSeconds: { karst: FORK_AFTER_SECONDS } }, isOutdated: (index) => index === 0 },
+    gapMsMax: FORK_GAP_MS_MAX,
     run: async (stage, during) => {
-      const { fjord } = stage.chain.spec;
+      const { karst } = stage.chain.spec.forks;
+      if (karst === undefined) throw new Error("this op-node does not know Karst");
+      const time = (): number => stage.reader.newest()?.timestamp ?? 0;
+      await until("the fork is near", () => time() >= karst - 3);
+      if (time() >= karst) throw new Error("the chain started too slowly for the fork to be observed");
       await during(async () => {
-        await until("the fork is 10 s old", () => (stage.reader.newest()?.timestamp ?? 0) > (fjord ?? 0) + 10, 90_000);
+        await until("the fork is 6 s old", () => time() >= karst + 6, 30_000);
       });
-    },
-  },
-  {
-    name: "committee-order",
-    what: "Crema orders the transactions, and the active sequencer is killed",
-    chain: {},
-    run: async (stage, during) => {
-      await blocks(stage, 3);
-      await orderByCommittee(stage);
-      await settled(stage);
-      const from = (stage.reader.newest()?.number ?? 0) + 2;
-      await during(async () => {
-        const sinceMs = performance.now();
-        await blocks(stage, 10);
-        const waits = [...stage.traffic.transfers.values()].flatMap(({ sentMs, block }) =>
-          sentMs < sinceMs || block === undefined ? [] : [block.seenMs - sentMs],
-        );
-        const { p50, p99 } = steadyOf(waits);
-        stage.say(
-          `${String(waits.length)} transfers were in a block after ${String(p50)} ms (p50) or ${String(p99)} ms (p99)`,
-        );
-        await killActive(stage, (act) => act());
-      });
-      const to = stage.reader.newest()?.number ?? 0;
-      const count = await checkBlocks(stage, BigInt(from), BigInt(to));
-      stage.say(
-        `blocks ${String(from)} to ${String(to)} follow the order of the namespace, with ${String(count)} transactions`,
-      );
     },
   },
 ];

@@ -1,7 +1,7 @@
 import type { Wallet } from "ethers";
 
 import type { Layout } from "../../../localnet/layout.ts";
-import { SHORT_EPOCH_BLOCKS } from "../../../localnet/localCluster.ts";
+import { localClusterConfig, SHORT_EPOCH_BLOCKS } from "../../../localnet/localCluster.ts";
 import { bringUp, type LocalNetwork } from "../../../localnet/network.ts";
 import {
   startChain,
@@ -13,9 +13,9 @@ import {
 } from "../../../localnet/opStack/chain.ts";
 import { openReader, type Reader } from "../../../localnet/opStack/reader.ts";
 import type { CremaSide } from "../../../localnet/opStack/sidecar.ts";
+import type { Software } from "../../../localnet/opStack/software.ts";
 import { startTraffic, type Traffic } from "../../../localnet/opStack/traffic.ts";
-import type { Binaries } from "../../../localnet/options.ts";
-import type { Processes } from "../../../localnet/processes.ts";
+import type { Managed, Processes } from "../../../localnet/processes.ts";
 import type { Progress } from "../../../localnet/progress.ts";
 import { toHash } from "../../../src/base/crypto/hash.ts";
 import { begin } from "../../../src/opstack/chain/confirmedChain.ts";
@@ -29,7 +29,7 @@ export interface World {
   readonly network: LocalNetwork;
   readonly l1: ChainL1;
   readonly processes: Processes;
-  readonly binaries: Binaries;
+  readonly binaries: Software;
   readonly layout: Layout;
   readonly say: (text: string) => void;
 }
@@ -37,6 +37,8 @@ export interface World {
 /** A chain under test, with users and a reader. The reader uses the follower and survives every fault. */
 export interface Stage extends World {
   readonly chain: OpStackChain;
+  /** The set that the reader uses. On a chain without followers, it is the last sequencer. */
+  readonly follower: ChainSet;
   readonly reader: Reader;
   readonly traffic: Traffic;
   /** The set that submitted the last confirmed block, according to the namespace. */
@@ -47,38 +49,54 @@ export interface Stage extends World {
   readonly spare: Wallet;
   /** Users send to these sets. */
   targets: readonly ChainSet[];
-  /** Stops the chain and everything that belongs to it. */
+  /** Stops the chain, and every process that was started with this stage's `processes`. */
   end(): Promise<void>;
 }
 
-export const CHAIN_IDS = [901_001, 901_002, 901_003, 901_004];
+export const FIRST_CHAIN_ID = 901_001;
+/** Far below the shipped limit, so that a large block takes several transactions. */
+export const TRANSACTION_BYTES_MAX = 128 * 1024;
 const VALIDATORS = 4;
 const USERS = 4;
 const REST_MS = 250;
 
+/** Leases bandwidth for `chains` chains, whose ids count up from `FIRST_CHAIN_ID`. */
 export async function raiseWorld(
   base: Pick<World, "processes" | "binaries" | "layout" | "say">,
   progress: Progress,
+  chains: number,
 ): Promise<World> {
-  const { processes, layout } = base;
+  const { processes, layout, binaries } = base;
+  const { limits } = localClusterConfig(Date.now(), SHORT_EPOCH_BLOCKS);
   const network = await bringUp({
     options: { blocks: 1, json: true, chaos: false, validators: VALIDATORS, dataDir: undefined, timeoutSeconds: 0 },
     layout,
     processes,
     progress,
     epochLength: SHORT_EPOCH_BLOCKS,
+    clusterChanges: { limits: { ...limits, transactionBytesMax: TRANSACTION_BYTES_MAX } },
     isRelayed: false,
+    savesL1: false,
     signal: new AbortController().signal,
-    leasedNamespaces: CHAIN_IDS.map((id) => NamespaceId(BigInt(id))),
+    leasedNamespaces: Array.from({ length: chains }, (_, index) => NamespaceId(BigInt(FIRST_CHAIN_ID + index))),
   });
   progress.step();
-  const l1 = await startChainL1(processes, layout);
+  const l1 = await startChainL1(processes, layout, binaries);
   await allowDeposits(l1);
   return { ...base, network, l1 };
 }
 
 export async function openStage(world: World, chainId: number, changes: Partial<ChainOptions> = {}): Promise<Stage> {
-  const { network, processes, layout, binaries, l1 } = world;
+  const { network, layout, binaries, l1 } = world;
+  const started: Managed[] = [];
+  const processes: Processes = {
+    ...world.processes,
+    start: (spec) => {
+      const managed = world.processes.start(spec);
+      started.push(managed);
+      return managed;
+    },
+  };
   const client = await network.client(0);
   const crema: CremaSide = {
     networkFile: layout.networkFile,
@@ -90,7 +108,7 @@ export async function openStage(world: World, chainId: number, changes: Partial<
   const options = { processes, layout, binaries, l1, chainId, crema, sequencers: 2, followers: 1, accounts: USERS + 1 };
   const chain = await startChain({ ...options, ...changes });
   const sequencers = chain.sets.filter(({ isSequencer }) => isSequencer);
-  const follower = chain.sets.find(({ isSequencer }) => !isSequencer) ?? chain.sets[0]!;
+  const follower = chain.sets.find(({ isSequencer }) => !isSequencer) ?? chain.sets.at(-1)!;
   const control = new AbortController();
   let submitter = 0;
 
@@ -106,7 +124,9 @@ export async function openStage(world: World, chainId: number, changes: Partial<
 
   const stage: Stage = {
     ...world,
+    processes,
     chain,
+    follower,
     spare: chain.accounts[USERS]!,
     targets: sequencers,
     active: () => chain.sets[submitter]!,
@@ -124,8 +144,7 @@ export async function openStage(world: World, chainId: number, changes: Partial<
       control.abort();
       await Promise.all([watching, stage.traffic.stop()]);
       stage.reader.close();
-      await chain.batcher?.kill();
-      await Promise.all(chain.sets.map((set) => set.kill()));
+      await Promise.all(started.filter(({ exit }) => exit() === undefined).map((managed) => managed.kill()));
     },
   };
   return stage;

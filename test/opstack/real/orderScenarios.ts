@@ -1,0 +1,37 @@
+import { steadyOf } from "./judgement.ts";
+import { checkBlocks, orderByCommittee } from "./ordering.ts";
+import type { Scenario } from "./scenario.ts";
+import { killActive, settled } from "./steps.ts";
+import { blocks } from "./world.ts";
+
+/** Chains whose transactions Crema orders. */
+export const ORDER_SCENARIOS: readonly Scenario[] = [
+  {
+    name: "committee-order",
+    what: "Crema orders the transactions, and the active sequencer is killed",
+    chain: {},
+    run: async (stage, during) => {
+      await blocks(stage, 3);
+      await orderByCommittee(stage);
+      await settled(stage);
+      const from = (stage.reader.newest()?.number ?? 0) + 2;
+      await during(async () => {
+        const sinceMs = performance.now();
+        await blocks(stage, 10);
+        const waits = [...stage.traffic.transfers.values()].flatMap(({ sentMs, block }) =>
+          sentMs < sinceMs || block === undefined ? [] : [block.seenMs - sentMs],
+        );
+        const { p50, p99 } = steadyOf(waits);
+        stage.say(
+          `${String(waits.length)} transfers were in a block after ${String(p50)} ms (p50) or ${String(p99)} ms (p99)`,
+        );
+        await killActive(stage, (act) => act());
+      });
+      const to = stage.reader.newest()?.number ?? 0;
+      const count = await checkBlocks(stage, BigInt(from), BigInt(to));
+      stage.say(
+        `blocks ${String(from)} to ${String(to)} follow the order of the namespace, with ${String(count)} transactions`,
+      );
+    },
+  },
+];

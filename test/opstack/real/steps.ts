@@ -1,0 +1,115 @@
+import { setTimeout as delay } from "node:timers/promises";
+
+import { hexlify, parseUnits, toQuantity, type Wallet } from "ethers";
+import { z } from "zod";
+
+import type { ChainSet } from "../../../localnet/opStack/chain.ts";
+import type { NodeSet } from "../../../localnet/opStack/nodeSet.ts";
+import { systemRandom } from "../../../src/base/runtime/random.ts";
+import { until } from "../../support/until.ts";
+import type { During } from "./scenario.ts";
+import { blocks, type Stage } from "./world.ts";
+
+const ref = z.object({ number: z.number() });
+const syncStatus = z.object({ unsafe_l2: ref, safe_l2: ref });
+const amount = z.string().transform(BigInt);
+const sized = z.object({ size: z.string().transform(Number) });
+/** Since Isthmus, a transaction pays at least this much for each byte that is not zero. */
+const FLOOR_GAS_PER_BYTE = 40;
+const TRANSFER_GAS = 21_000;
+
+/** The number of op-node's newest block. */
+export async function headOf({ node }: NodeSet): Promise<number> {
+  return syncStatus.parse(await node.call("optimism_syncStatus", [])).unsafe_l2.number;
+}
+
+/** The number of the newest block that op-node knows to be on L1. */
+export async function safeHeadOf({ node }: NodeSet): Promise<number> {
+  return syncStatus.parse(await node.call("optimism_syncStatus", [])).safe_l2.number;
+}
+
+export async function balanceOf({ rpc }: NodeSet, account: string): Promise<bigint> {
+  return amount.parse(await rpc.call("eth_getBalance", [account, "latest"]));
+}
+
+/** Waits until every set has the newest block, and every sequencer builds. */
+export async function settled(stage: Stage): Promise<void> {
+  for (const set of stage.chain.sets) {
+    await until(
+      `${set.name} works`,
+      async () => {
+        if (!set.services.node.isRunning()) return false;
+        const isBehind = (await headOf(set)) + 1 < (stage.reader.newest()?.number ?? 0);
+        return !isBehind && (!set.isSequencer || (await set.node.call("admin_sequencerActive", [])) === true);
+      },
+      120_000,
+    );
+  }
+}
+
+/** Makes a sequencer the last submitter, so that it has the next turn. */
+export async function putInCharge(stage: Stage, set: ChainSet): Promise<void> {
+  if (stage.active() === set) return;
+  const other = stage.active();
+  await other.sidecar?.kill();
+  await until(`${set.name} builds`, () => stage.active() === set);
+  await other.sidecar?.start();
+  await settled(stage);
+}
+
+/** Restarts op-node and the sidecar with a different execution client. */
+export async function relink(set: ChainSet, engineUrl: string): Promise<void> {
+  set.links.engine = engineUrl;
+  await Promise.all([set.services.node.kill(), set.sidecar?.kill()]);
+  await set.start();
+}
+
+export async function restartSidecar({ sidecar }: ChainSet): Promise<void> {
+  await sidecar?.kill();
+  await sidecar?.start();
+}
+
+/** Restarts op-node, so that changes to the set's `links` apply. */
+export async function restartNode({ services }: NodeSet): Promise<void> {
+  await services.node.kill();
+  await services.node.start();
+}
+
+/** Kills the active sequencer without warning. It comes back once another one has taken over, and no sooner than `awayMs`. */
+export async function killActive(stage: Stage, during: During, awayMs = 0): Promise<void> {
+  const set = stage.active();
+  await during(async () => {
+    await set.kill();
+    // The first block may have been on its way already.
+    await Promise.all([delay(awayMs), blocks(stage, 2)]);
+    await set.start();
+  });
+  await settled(stage);
+}
+
+/** Sends transactions of random data to the active sequencer. They all become executable at once. Returns their blocks' sizes. */
+export async function sendData(stage: Stage, from: Wallet, count: number, bytes: number): Promise<readonly number[]> {
+  const { rpc } = stage.active();
+  const first = Number(await rpc.call("eth_getTransactionCount", [from.address, "latest"]));
+  const terms = {
+    type: 2,
+    chainId: stage.chain.spec.chainId,
+    to: from.address,
+    gasLimit: TRANSFER_GAS + FLOOR_GAS_PER_BYTE * bytes,
+    maxFeePerGas: parseUnits("100", "gwei"),
+    maxPriorityFeePerGas: 1_000_000,
+  };
+  const hashes: string[] = [];
+  for (let nonce = first + count - 1; nonce >= first; nonce--) {
+    const signed = await from.signTransaction({ ...terms, nonce, data: hexlify(systemRandom.bytes(bytes)) });
+    hashes.push(String(await rpc.call("eth_sendRawTransaction", [signed])));
+  }
+  const numbers = new Set<number>();
+  for (const hash of hashes) {
+    const find = () => [...stage.reader.blocks.values()].find(({ transactions }) => transactions.includes(hash));
+    numbers.add((await until(`transaction ${hash} is confirmed`, find, 30_000)).number);
+  }
+  const sizeOf = async (number: number): Promise<number> =>
+    sized.parse(await stage.follower.rpc.call("eth_getBlockByNumber", [toQuantity(number), false])).size;
+  return Promise.all([...numbers].map(sizeOf));
+}
