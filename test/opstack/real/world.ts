@@ -122,7 +122,7 @@ export async function openStage(world: World, chainId: number, changes: Partial<
   }
   const watching = watch().catch(() => undefined);
 
-  const stage: Stage = {
+  const parts: Omit<Stage, "traffic"> = {
     ...world,
     processes,
     chain,
@@ -132,22 +132,23 @@ export async function openStage(world: World, chainId: number, changes: Partial<
     active: () => chain.sets[submitter]!,
     standby: () => sequencers.find((set) => set !== chain.sets[submitter])!,
     reader: openReader(follower, (block) => {
-      stage.traffic.take(block);
-    }),
-    traffic: startTraffic({
-      accounts: chain.accounts.slice(0, USERS),
-      chainId,
-      restMs: REST_MS,
-      targets: () => stage.targets.map(({ rpc }) => rpc),
+      traffic.take(block);
     }),
     end: async () => {
       control.abort();
-      await Promise.all([watching, stage.traffic.stop()]);
-      stage.reader.close();
+      await Promise.all([watching, traffic.stop()]);
+      parts.reader.close();
       await Promise.all(started.filter(({ exit }) => exit() === undefined).map((managed) => managed.kill()));
     },
   };
-  return stage;
+  const traffic = startTraffic({
+    accounts: chain.accounts.slice(0, USERS),
+    chainId,
+    restMs: REST_MS,
+    targets: () => parts.targets.map(({ rpc }) => rpc),
+  });
+  // Scenarios change `targets`, so the stage has to be the object that the users read.
+  return Object.assign(parts, { traffic });
 }
 
 /** Waits until the reader has seen this many more blocks. */
