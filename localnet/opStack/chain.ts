@@ -134,7 +134,7 @@ export async function startChain(options: ChainOptions): Promise<OpStackChain> {
   const settings = firstSettings(spec, genesisHash, checkers, options.settings);
   if (crema !== undefined) await publishSettings(crema, chainId, owner, settings);
   // Without sidecars, a follower learns of a block only when it is on L1.
-  const source = (crema && sets[options.sequencers]) ?? first;
+  const source = (crema && (sets[options.sequencers] ?? sets.at(-1))) ?? first;
   const batching = { source, flags: options.batcherFlags ?? [] };
   const sequencers = sets.filter(({ isSequencer }) => isSequencer);
   const batcher = createBatcher({ ...options, l1Url: l1.url, key: poster, batching, sequencers });

@@ -12,7 +12,17 @@ import { startEngine, type Lie } from "./engine.ts";
 import { buildsWrongBlocks, forgesDeposit, hurries, refusesBlocks } from "./lies.ts";
 import { asOwner } from "./owner.ts";
 import { FORK_GAP_MS_MAX, GAP_MS_MAX, LARGE_THROTTLE, type Scenario } from "./scenario.ts";
-import { balanceOf, headOf, killActive, putInCharge, relink, restartSidecar, sendData, settled } from "./steps.ts";
+import {
+  balanceOf,
+  headOf,
+  killActive,
+  putInCharge,
+  relink,
+  restartBatcher,
+  restartSidecar,
+  sendData,
+  settled,
+} from "./steps.ts";
 import { blocks, type Stage } from "./world.ts";
 
 const AWAY_MS = 5_000;
@@ -268,17 +278,14 @@ export const FAULT_SCENARIOS: readonly Scenario[] = [
     name: "large-block",
     what: "a block of 1 MB",
     run: async (stage, during) => {
-      const { batcher, batching } = stage.chain;
-      await batcher?.kill();
-      batching.flags = LARGE_THROTTLE;
-      await batcher?.start();
-      await blocks(stage, 3);
+      await restartBatcher(stage, LARGE_THROTTLE);
       await during(async () => {
         const largest = Math.max(...(await sendData(stage, stage.spare, 9, 120_000)));
         stage.say(`the largest block has ${String(largest)} bytes`);
         if (largest < 1_000_000) throw new Error("no block has 1 MB");
         await blocks(stage, 3);
       });
+      await restartBatcher(stage, []);
       await settled(stage);
     },
   },

@@ -75,6 +75,17 @@ export async function restartNode({ services }: NodeSet): Promise<void> {
   await services.node.start();
 }
 
+/** Restarts op-batcher with other flags, and waits until it has posted a new block. Its throttle is then in force. */
+export async function restartBatcher({ chain, reader, follower }: Stage, flags: readonly string[]): Promise<void> {
+  const { batcher, batching } = chain;
+  if (batcher === undefined) return;
+  await batcher.kill();
+  const goal = (reader.newest()?.number ?? 0) + 1;
+  batching.flags = flags;
+  await batcher.start();
+  await until(`op-batcher posts block ${goal}`, async () => (await safeHeadOf(follower)) >= goal);
+}
+
 /** Kills the active sequencer without warning. It comes back once another one has taken over, and no sooner than `awayMs`. */
 export async function killActive(stage: Stage, during: During, awayMs = 0): Promise<void> {
   const set = stage.active();
