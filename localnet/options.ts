@@ -3,12 +3,11 @@ export const L1_FORKS = ["osaka", "amsterdam"] as const;
 export type L1Fork = (typeof L1_FORKS)[number];
 
 /** The paths of the OP Stack binaries, which are not available from any package registry. */
-export interface Binaries {
+export type Binaries = {
   readonly opNode: string;
-  readonly opGeth: string;
   /** Without op-batcher, the chain's blocks never reach L1. */
   readonly opBatcher: string | undefined;
-}
+} & ({ readonly opGeth: string } | { readonly opReth: string });
 
 /** The options of `npm start`. */
 export interface StartOptions {

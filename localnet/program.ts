@@ -61,11 +61,10 @@ export function createLocalnetCommand(name = "npm start --"): Command {
       new Option("--l1-fork <name>", "the fork that L1 runs; amsterdam (Glamsterdam) needs --geth").choices(L1_FORKS),
     )
     .addOption(
-      new Option("--op-stack", "also run an OP Stack chain, using the binaries at OP_NODE and OP_GETH").conflicts([
-        "blocks",
-        "chaos",
-        "geth",
-      ]),
+      new Option(
+        "--op-stack",
+        "also run an OP Stack chain, using the binaries at OP_NODE and OP_GETH or OP_RETH",
+      ).conflicts(["blocks", "chaos", "geth"]),
     )
     .addOption(
       new Option(

@@ -18,7 +18,7 @@ export interface Abilities {
 }
 
 /** The binaries, and what they can do. */
-export interface Software extends Binaries, Abilities {}
+export type Software = Binaries & Abilities;
 
 const HELP_TIMEOUT_MS = 60_000;
 const HELP_BYTES_MAX = 1024 * 1024;

@@ -14,6 +14,11 @@ describe("finding the OP Stack binaries", () => {
     expect(findBinaries({ OP_NODE: HERE, OP_GETH: HERE, OP_BATCHER: "" })).toEqual(found);
   });
 
+  it("prefers op-reth to op-geth", () => {
+    const found = { opNode: HERE, opReth: HERE, opBatcher: undefined };
+    expect(findBinaries({ OP_NODE: HERE, OP_GETH: HERE, OP_RETH: HERE })).toEqual(found);
+  });
+
   it.each([
     ["both are missing", {}, "OP_NODE and OP_GETH are not set"],
     ["one is missing", { OP_NODE: HERE }, "OP_GETH is not set"],

@@ -114,7 +114,8 @@ export const FAULT_SCENARIOS: readonly Scenario[] = [
       // Its sidecar would catch up immediately.
       await late.services.geth.start();
       await late.services.node.start();
-      const behind = (stage.reader.newest()?.number ?? 0) - (await headOf(late));
+      const head = await until("op-node knows its head", async () => (await headOf(late)) || undefined);
+      const behind = (stage.reader.newest()?.number ?? 0) - head;
       stage.say(`the only sequencer left is ${String(behind)} blocks behind`);
       await during(async () => {
         await Promise.all([other.kill(), late.sidecar?.start()]);
