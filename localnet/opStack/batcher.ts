@@ -45,10 +45,10 @@ export function createBatcher(options: BatcherOptions): Service | undefined {
       command: opBatcher,
       args: [
         ...["--l1-eth-rpc", l1Url, "--l2-eth-rpc", batching.source.rpcUrl, "--rollup-rpc", batching.source.nodeUrl],
-        ...["--poll-interval", "1s", "--max-channel-duration", "2"],
+        ...["--poll-interval", "1s", "--max-channel-duration", "1"],
         // A batch that is reorged out of L1 must be posted again, or the chain's safe head stalls.
         ...["--num-confirmations", "10", "--max-pending-tx", "20"],
-        ...["--txmgr.receipt-query-interval", "500ms", "--resubmission-timeout", "10s"],
+        ...["--txmgr.receipt-query-interval", "500ms", "--resubmission-timeout", "12s"],
         ...["--rpc.addr", "127.0.0.1", "--rpc.port", "0"],
         ...throttle(),
         ...batching.flags,

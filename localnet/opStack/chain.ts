@@ -5,7 +5,6 @@ import { parseEther, toQuantity, Wallet } from "ethers";
 import * as z from "zod";
 
 import { createRpc, type Rpc } from "../../src/base/http/rpcClient.ts";
-import { sleep, systemClock } from "../../src/base/runtime/clock.ts";
 import type { Settings } from "../../src/opstack/chain/settings.ts";
 import { keepState, startAnvil } from "../anvil.ts";
 import type { Layout } from "../layout.ts";
@@ -79,11 +78,15 @@ export interface ChainOptions extends Pick<ChainSpec, "gasLimit" | "daFootprintG
 
 export const L1_CHAIN_ID = 31_338;
 /** Deeper than any reorg in the tests. */
-const L1_FINALITY_BLOCKS = 64;
+const L1_FINALITY_BLOCKS = 16;
 /** Sequencers build on L1 blocks this deep, which are rarely reorged. */
-const L1_DEPTH = 12;
+const L1_DEPTH = 5;
+/**
+ * op-node moves its L1 origin on only with about every second block. If L1 were as fast as the chain, deposits would take longer
+ * and longer.
+ */
+const L1_BLOCK_SECONDS = 3;
 const BLOCK_SECONDS = 1;
-const POLL_MS = 100;
 
 const blockSchema = z.object({
   number: z.string().transform(Number),
@@ -104,7 +107,7 @@ export async function startChainL1(
     name: "op-l1",
     dataDir,
     chainId: L1_CHAIN_ID,
-    blockTimeSeconds: 1,
+    blockTimeSeconds: L1_BLOCK_SECONDS,
     hardfork: l1Fork,
     finalityBlocks: L1_FINALITY_BLOCKS,
   });
@@ -189,7 +192,7 @@ async function createSets(
     });
     const key = createKey();
     checkers.set(set.name, key);
-    const shared = { processes, layout, l1Url: l1.url, owner, key, sets: () => sets };
+    const shared = { processes, layout, l1Url: l1.url, l1Depth: L1_DEPTH, owner, key, sets: () => sets };
     sets.push(withSidecar(set, crema && createSidecar(set, { ...shared, crema })));
   }
   return sets;
@@ -258,12 +261,8 @@ function numbered(kind: string, count: number): readonly string[] {
   return Array.from({ length: count }, (_, index) => `${kind}-${index + 1}`);
 }
 
-/** Waits for an L1 block after genesis and returns the latest, because op-node rejects genesis as its L1 origin. */
+/** Returns the latest L1 block, which must not be the first: op-node rejects genesis as its L1 origin. */
 async function firstBlock({ rpc }: ChainL1): Promise<ChainSpec["l1Origin"]> {
-  for (let attempt = 0; attempt < 100; attempt++) {
-    const block = blockSchema.parse(await rpc.call("eth_getBlockByNumber", ["latest", false]));
-    if (block.number > 0) return block;
-    await sleep(systemClock, POLL_MS);
-  }
-  throw new StartError("the OP Stack chain's L1 is not producing blocks");
+  if (Number(await rpc.call("eth_blockNumber", [])) === 0) await rpc.call("evm_mine", []);
+  return blockSchema.parse(await rpc.call("eth_getBlockByNumber", ["latest", false]));
 }

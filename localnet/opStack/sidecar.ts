@@ -51,6 +51,8 @@ export interface SidecarOptions {
   readonly crema: CremaSide;
   /** The L1 of the OP Stack chain. */
   readonly l1Url: string;
+  /** How many blocks behind the L1 head the sequencers build. */
+  readonly l1Depth: number;
   readonly owner: Key;
   readonly key: Key;
   /** All sets of the chain. */
@@ -59,7 +61,7 @@ export interface SidecarOptions {
 
 /** Creates the service that runs `crema op-sidecar run` next to an op-node. */
 export function createSidecar(set: NodeSet, options: SidecarOptions): Service {
-  const { processes, layout, crema, l1Url, owner, key, sets } = options;
+  const { processes, layout, crema, l1Url, l1Depth, owner, key, sets } = options;
   const { name, ports, links } = set;
   const folder = join(layout.dataDir, name);
   const keyFile = join(folder, "checker.key");
@@ -81,6 +83,7 @@ export function createSidecar(set: NodeSet, options: SidecarOptions): Service {
         engineUrl: links.engine,
         engineJwtFile: set.jwtFile,
         l1Url: links.through(l1Url),
+        l1Confirmations: l1Depth - 1,
         keyFile,
         sequencer: set.isSequencer,
         rpcPort: ports.sidecar,

@@ -292,10 +292,10 @@ export const FAULT_SCENARIOS: readonly Scenario[] = [
   },
   {
     name: "l1-reorg",
-    what: "L1 replaces its newest 6 blocks",
+    what: "L1 replaces its newest 4 blocks",
     run: async (stage, during) => {
       await during(async () => {
-        await stage.l1.rpc.call("anvil_reorg", [6, []]);
+        await stage.l1.rpc.call("anvil_reorg", [4, []]);
         await blocks(stage, 20);
       });
       await settled(stage);
