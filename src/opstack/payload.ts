@@ -2,12 +2,17 @@ import { constants, deflateRawSync, inflateRawSync } from "node:zlib";
 
 import * as z from "zod";
 
-import type { Hex } from "../base/codec/hex.ts";
+import { concatBytes, type Hex } from "../base/codec/hex.ts";
 import { hexText, quantity64 } from "../base/codec/schemas.ts";
 import { toHash, type Hash } from "../base/crypto/hash.ts";
+import * as BinaryJson from "./binaryJson.ts";
 
-/** Maximum size of a payload as JSON. A 60-million-gas block full of calldata takes about half of this. */
-export const PAYLOAD_JSON_BYTES_MAX = 16 * 1024 * 1024;
+/** Maximum size of a payload as JSON. It holds a block of 10 MiB, which is the most that op-node gossips. */
+export const PAYLOAD_JSON_BYTES_MAX = 24 * 1024 * 1024;
+/** Maximum size of a binary payload, both before and after compression. */
+export const BINARY_BYTES_MAX = PAYLOAD_JSON_BYTES_MAX / 2;
+/** The first byte of a binary body. No DEFLATE stream begins with it. */
+const BINARY_MARK = 0xff;
 const TRANSACTIONS_MAX = 100_000;
 /** A real payload has four levels. Unknown fields are passed on, and writing a very deep one as JSON would overflow the stack. */
 export const DEPTH_MAX = 32;
@@ -64,14 +69,29 @@ function isDeeperThan(value: unknown, levels: number): boolean {
   return levels === 0 || Object.values(value).some((inner) => isDeeperThan(inner, levels - 1));
 }
 
-/** Compresses a payload for the body of an entry. The output is deterministic on a given machine. */
+/** Compresses a payload for the body of an entry of format 1. The output is deterministic on a given machine. */
 export function pack({ envelope: value }: Payload): Uint8Array {
   return new Uint8Array(deflateRawSync(JSON.stringify(value), { level: constants.Z_DEFAULT_COMPRESSION }));
 }
 
-/** Reads the payload in the body of an entry. Undefined if it is malformed. */
+/** PART-2: compresses a payload for entries of format 2. Undefined if it is too large. */
+export function packBinary({ envelope: value }: Payload): Uint8Array | undefined {
+  const bytes = BinaryJson.encode(value);
+  const body = concatBytes(Uint8Array.of(BINARY_MARK), deflateRawSync(bytes));
+  return Math.max(bytes.length, body.length) <= BINARY_BYTES_MAX ? body : undefined;
+}
+
+export function isBinary(body: Uint8Array): boolean {
+  return body[0] === BINARY_MARK;
+}
+
+/** Reads the payload in a body of either format. Undefined if it is malformed. */
 export function unpack(body: Uint8Array): Payload | undefined {
   try {
+    if (isBinary(body)) {
+      const bytes = inflateRawSync(body.subarray(1), { maxOutputLength: BINARY_BYTES_MAX });
+      return parsePayload(BinaryJson.decode(bytes, { depthMax: DEPTH_MAX, valuesMax: 4 * TRANSACTIONS_MAX }));
+    }
     const json = inflateRawSync(body, { maxOutputLength: PAYLOAD_JSON_BYTES_MAX }).toString("utf8");
     return parsePayload(JSON.parse(json));
   } catch {

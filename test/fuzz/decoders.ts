@@ -74,6 +74,17 @@ const OP_STACK_ENTRIES: readonly OpStackEntry.Entry[] = [
     body: new Uint8Array(40).fill(8),
     signatures: [1, 0].map((checker) => ({ checker, signature: new Uint8Array(64).fill(checker) })),
   },
+  {
+    kind: "part",
+    number: 9n,
+    parent: block,
+    hash: block,
+    settings: block,
+    signatures: [{ checker: 1, signature: new Uint8Array(64).fill(1) }],
+    layout: OpStackEntry.layoutOf(new Uint8Array(40).fill(8), 16, 3n),
+    index: 2,
+    data: new Uint8Array(8).fill(8),
+  },
 ];
 
 /** A decoder that throws `DecodeError`, and nothing else. */

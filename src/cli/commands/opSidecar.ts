@@ -57,6 +57,11 @@ function addOpSettings(group: Command): void {
     .option("--checker <name=key...>", "add a checker, or change its key")
     .option("--remove-checker <name...>", "remove a checker")
     .option("--signatures <number>", "how many checkers must sign a block", whole(1, CHECKERS_MAX))
+    .option(
+      "--entry-format <number>",
+      "2 allows blocks of any size, and is the default for a new chain; 1 is for sidecars that know no other",
+      whole(1, 2),
+    )
     .addOption(
       new Option("--order <who>", "who orders users' transactions; committee needs crema op-order").choices(ORDERERS),
     )

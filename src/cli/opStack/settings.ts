@@ -8,6 +8,7 @@ import { readTextFile } from "../../base/config/textFile.ts";
 import { warnOfInput } from "../../base/config/warnings.ts";
 import { parseYamlDocument } from "../../base/config/yamlDocument.ts";
 import * as Settings from "../../opstack/chain/settings.ts";
+import { ENTRIES_2, isSwitch } from "../../opstack/chain/switches.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
 import { queryOpNode, type ChainView } from "./opNode.ts";
 import { ORDERERS } from "./orderers.ts";
@@ -22,6 +23,7 @@ interface Options extends PublishOptions {
   readonly removeChecker?: readonly string[];
   readonly signatures?: number;
   readonly order?: (typeof ORDERERS)[number];
+  readonly entryFormat?: number;
 }
 
 /** The settings file. YAML is read as text, because an unquoted `0x…` would become a number. */
@@ -33,6 +35,7 @@ const fileSchema = z.strictObject({
   continueFrom: z.strictObject({ number: z.coerce.number(), hash: z.string() }).optional(),
 });
 type FileSettings = z.output<typeof fileSchema>;
+type Requested = FileSettings & { readonly removed: readonly string[]; readonly entryFormat?: number | undefined };
 
 /** `crema op-sidecar settings`. */
 export async function changeSettings(options: Options): Promise<void> {
@@ -47,18 +50,18 @@ async function prepare(options: Options): Promise<void> {
   const { client, genesis } = await openNetwork(options);
   const chain = { genesis, namespace, owner };
   const present = (await surveyNow(client, chain)).settings?.settings;
-  const settings = changed(present, requestedBy(options), node);
+  const requested = requestedBy(options);
+  const isNew = present === undefined && requested.forks?.[ENTRIES_2] === undefined;
+  const settings = changed(
+    present,
+    { ...requested, entryFormat: options.entryFormat ?? (isNew ? 2 : undefined) },
+    node,
+  );
   await publish({ chain, present, settings, notes: [], signature: undefined }, options);
 }
 
 /** Options take precedence over the file. */
-function requestedBy({
-  file,
-  checker = [],
-  removeChecker = [],
-  signatures,
-  order,
-}: Options): FileSettings & { removed: readonly string[] } {
+function requestedBy({ file, checker = [], removeChecker = [], signatures, order }: Options): Requested {
   const requested = file === undefined ? {} : readSettingsFile(file);
   const added = checker.map((each): [string, string] => {
     const at = each.lastIndexOf("=");
@@ -89,7 +92,7 @@ export function readSettingsFile(path: string): FileSettings {
 /** New settings never inherit the current `continueFrom`, because it would take effect again. */
 export function changed(
   present: Settings.Settings | undefined,
-  { removed, ...requested }: FileSettings & { removed: readonly string[] },
+  { removed, entryFormat, ...requested }: Requested,
   node: Pick<ChainView, "forks" | "heads"> | undefined,
 ): Settings.Settings {
   const keys = new Map(present?.checkers.map(({ name, key }) => [name, key]));
@@ -110,8 +113,21 @@ export function changed(
     serial: (present?.serial ?? 0) + 1,
     signatures: requested.signatures ?? present?.signatures ?? Math.min(2, keys.size),
     checkers: [...keys].map(([name, key]) => ({ name, key })),
-    forks: requested.forks ?? node?.forks ?? present?.forks ?? {},
+    forks: withSwitches(requested.forks ?? node?.forks ?? present?.forks ?? {}, present, entryFormat),
     ...(order === "committee" && { order }),
     ...(continueFrom && { continueFrom }),
   });
+}
+
+/** CHAIN-8: op-node does not list Crema's switches, so they carry over from the present settings. */
+function withSwitches(
+  forks: Settings.Settings["forks"],
+  present: Settings.Settings | undefined,
+  entryFormat: number | undefined,
+): Settings.Settings["forks"] {
+  const kept = Object.entries(present?.forks ?? {}).filter(([name]) => isSwitch(name));
+  const all = new Map([...kept, ...Object.entries(forks)]);
+  if (entryFormat === 1) all.delete(ENTRIES_2);
+  if (entryFormat === 2) all.set(ENTRIES_2, 0);
+  return Object.fromEntries(all);
 }

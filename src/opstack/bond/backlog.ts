@@ -1,8 +1,9 @@
 import type { Header } from "../../protocol/Header.ts";
+import { DATA_BLOCKS_MAX } from "../../protocol/rollup/withSequencer.ts";
 import type { Height } from "../../protocol/scalars.ts";
-import type { BlockEntry, BlockId } from "../chain/entry.ts";
+import type { BlockEntry, BlockId, Layout } from "../chain/entry.ts";
 import type { ReadStep } from "../chain/readChain.ts";
-import { l1OriginOf, payloadIn } from "./blockData.ts";
+import { l1OriginOf, PART_BLOCKS_MAX, payloadIn } from "./blockData.ts";
 
 /** Maximum backlog size. Blocks beyond it are dropped, and read from the namespace again later. */
 export const BACKLOG_MAX = 20_000;
@@ -14,8 +15,17 @@ export interface Waiting extends BlockId {
   readonly l1Origin: BlockId;
   /** Height of the Crema block that contains its entry. */
   readonly height: Height;
-  /** Height of the last Crema block that contains its data. */
+  /** Present if the block has several parts. */
+  readonly layout: Layout | undefined;
+  /** None of its parts is below this height. */
+  readonly firstHeight: Height;
+  /** Height of the Crema block where the newest copy of its data begins. */
   dataHeight: Height;
+}
+
+/** BOND-5: how many Crema blocks a block's statement may come after the beginning of its data. */
+export function windowOf({ layout }: Waiting): bigint {
+  return BigInt(layout === undefined ? DATA_BLOCKS_MAX : PART_BLOCKS_MAX);
 }
 
 /** Why a block will never be signed: its entry does not contain the block, or its L1 origin was reorged out. */
@@ -34,6 +44,8 @@ export class Backlog {
   #refused: Refused | undefined;
   #newest: Header | undefined;
   #isAtTip = false;
+  /** Height of the first part since the last confirmed block. */
+  #partsHeight: Height | undefined;
   /** Whether blocks were dropped because the backlog was full. */
   isFull = false;
   readonly max: number;
@@ -52,6 +64,8 @@ export class Backlog {
       this.#refused = undefined;
     }
     if (outcome?.kind === "block" && isOpen(outcome.entry)) this.#add(outcome.entry, header);
+    if (outcome?.kind === "part") this.#partsHeight ??= header.height;
+    else if (outcome?.kind === "block" || outcome?.kind === "settings") this.#partsHeight = undefined;
   }
 
   #add(entry: BlockEntry, { height, timestamp: confirmedMs }: Header): void {
@@ -62,8 +76,10 @@ export class Backlog {
     const payload = payloadIn(entry);
     const l1Origin = payload && l1OriginOf(payload);
     const since = confirmedMs / 1_000n;
+    const layout = entry.layout?.digests.length === 1 ? undefined : entry.layout;
+    const firstHeight = (layout && this.#partsHeight) ?? height;
     if (l1Origin === undefined || payload?.number !== number) this.#refused = { number, reason: "unreadable", since };
-    else this.#blocks.push({ number, hash, since, l1Origin, height, dataHeight: height });
+    else this.#blocks.push({ number, hash, since, l1Origin, height, layout, firstHeight, dataHeight: firstHeight });
   }
 
   /** The newest Crema block that was read. */
@@ -96,11 +112,15 @@ export class Backlog {
     return this.isFull && this.#blocks.length === 0;
   }
 
-  /** Returns up to `count` leading blocks whose data is more than `age` Crema blocks old. */
-  late(age: bigint, count: number): readonly Waiting[] {
-    const oldest = (this.#newest?.height ?? 0n) - age;
-    const end = this.#blocks.findIndex(({ dataHeight }) => dataHeight >= oldest);
-    return this.#blocks.slice(0, Math.min(count, end === -1 ? this.#blocks.length : end));
+  /** Returns up to `count` leading blocks whose data is within `margin` Crema blocks of being too old for a statement. */
+  late(margin: bigint, count: number): readonly Waiting[] {
+    const newest = this.#newest?.height ?? 0n;
+    const leading = this.#blocks.slice(0, count);
+    const end = leading.findIndex((block) => newest - block.dataHeight + margin <= windowOf(block));
+    const late = end === -1 ? leading : leading.slice(0, end);
+    // A block with several parts is copied alone, because other copies would grow old while they wait for it.
+    const split = late.findIndex(({ layout }) => layout !== undefined);
+    return split === -1 ? late : late.slice(0, Math.max(1, split));
   }
 
   remove(block: Waiting): void {

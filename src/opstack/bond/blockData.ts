@@ -1,9 +1,10 @@
 import { decodeAll, DecodeError } from "../../base/codec/reader.ts";
 import { Writer } from "../../base/codec/writer.ts";
-import { hashBytes, hashFromBytes, type Hash } from "../../base/crypto/hash.ts";
+import { hashBytes, hashFromBytes, ZERO_HASH, type Hash } from "../../base/crypto/hash.ts";
 import type { BlockSummary, Chain } from "../../protocol/rollup/withSequencer.ts";
 import { hashOf } from "../blockHash.ts";
 import * as Entry from "../chain/entry.ts";
+import { split } from "../chain/parts.ts";
 import { attributesIn } from "../checks/l1Attributes.ts";
 import { unpack, type Payload } from "../payload.ts";
 
@@ -19,6 +20,9 @@ export interface Copy {
   readonly body: Uint8Array;
 }
 
+/** BOND-6: the parts of a block may be this many Crema blocks before its statement, because a lane admits them one by one. */
+export const PART_BLOCKS_MAX = 1_024;
+
 const COPY_KIND = 3;
 /** Crema's own limit is lower. */
 const BODY_BYTES_MAX = 16 * 1024 * 1024;
@@ -27,10 +31,19 @@ export function encodeCopy({ counter, hash, body }: Copy): Uint8Array {
   return new Writer(body.length + 64).u8(COPY_KIND).u32(counter).fixed(hashBytes(hash), 32).bytes(body).finish();
 }
 
-/** The hash and the body of an entry or a copy. Undefined for anything else. Does not verify the hash. */
+/** BOND-5: the copy of a block with several parts is the same parts, without signatures. The counter takes the round's place. */
+export function encodeCopies(copy: Copy, layout: Entry.Layout | undefined): readonly Uint8Array[] {
+  if (layout === undefined) return [encodeCopy(copy)];
+  const { hash, body, counter } = copy;
+  const block = { number: 0n, parent: ZERO_HASH, settings: ZERO_HASH, signatures: [], hash, body };
+  return split({ kind: "block", ...block }, { ...layout, round: BigInt(counter) }).map(Entry.encode);
+}
+
+/** The hash and the body of an entry or a copy that holds a whole block. Undefined for anything else. Does not verify the hash. */
 function read(data: Uint8Array): Pick<Copy, "hash" | "body"> | undefined {
   if (data[0] !== COPY_KIND) {
     const entry = Entry.decode(data);
+    if (entry?.kind === "part" && entry.layout.digests.length === 1) return { hash: entry.hash, body: entry.data };
     return entry?.kind === "block" ? entry : undefined;
   }
   try {
@@ -58,7 +71,7 @@ export function l1OriginOf({ fields }: Payload): Entry.BlockId | undefined {
 
 /**
  * BOND-6: lets `WithSequencer` read an OP Stack chain that uses sidecars. The caller supplies the rest of `Chain`: the statement
- * signer, the starting point and block execution.
+ * signer, the starting point and block execution. Blocks with several parts need `createBondFilter`.
  */
 export const sidecarBlocks: Pick<Chain, "claimedHash" | "summarize"> = {
   claimedHash: (data) => read(data)?.hash,

@@ -12,23 +12,27 @@ import type { Random } from "../../base/runtime/random.ts";
 import { retryUntilAborted, type Backoff, type RetryOptions } from "../../base/runtime/retry.ts";
 import * as Statement from "../../protocol/rollup/Statement.ts";
 import { DATA_BLOCKS_MAX } from "../../protocol/rollup/withSequencer.ts";
+import type { Height } from "../../protocol/scalars.ts";
 import type { NamespaceContent } from "../../sdk/blocks/verifiedBlock.ts";
 import type { Client } from "../../sdk/client.ts";
 import { SdkError } from "../../sdk/errors.ts";
 import { READING_CREMA } from "../../sdk/service/cremaProblems.ts";
 import { begin, type Chain } from "../chain/confirmedChain.ts";
 import * as Entry from "../chain/entry.ts";
+import { Bodies } from "../chain/parts.ts";
 import { startHeight, readChain, type Start } from "../chain/readChain.ts";
 import { hash } from "../payload.ts";
-import { Backlog, type Refusal, type Waiting } from "./backlog.ts";
-import { encodeCopy, payloadIn } from "./blockData.ts";
+import { Backlog, windowOf, type Refusal, type Waiting } from "./backlog.ts";
+import { encodeCopies, payloadIn } from "./blockData.ts";
 import type { SigningRecord } from "./signingRecord.ts";
 
 const BACKOFF: Backoff = { firstMs: 1_000, maxMs: 1_000 };
 /** Crema produces at least one block per second. An endpoint that lags by more than this may be hiding that a block was abandoned. */
 export const ENDPOINT_LAG_MS_MAX = 60_000;
-/** BOND-5: data older than this is resubmitted. The margin leaves time for the statement to become final. */
-export const DATA_AGE_MAX = BigInt(DATA_BLOCKS_MAX - 16);
+/** Crema blocks that are left for a statement to become final. */
+const MARGIN = 16n;
+/** BOND-5: data in one transaction is resubmitted if it is older than this. */
+export const DATA_AGE_MAX = BigInt(DATA_BLOCKS_MAX) - MARGIN;
 /** Maximum number of blocks whose data is resubmitted concurrently. */
 export const COPIES_MAX = 16;
 /** Maximum number of signature checks per Crema block, because anyone can submit thousands of statements. */
@@ -50,6 +54,16 @@ export class KeyInUseError extends Error {
       `block ${String(number)} has a statement signed with this key that is not in the signing record: another signer uses the key, or the record is out of date`,
     );
     this.number = number;
+  }
+}
+
+/** Crema takes a block's parts so slowly that the first is too old before the last is final. */
+class SlowCopyError extends SdkError {
+  override readonly name = "SlowCopyError";
+
+  constructor(block: Waiting) {
+    const blocks = String(windowOf(block));
+    super(`the copy of block ${String(block.number)} took more than ${blocks} Crema blocks: lease more bandwidth`);
   }
 }
 
@@ -270,7 +284,7 @@ export class BondSigner {
       const { confirmation } = await client.submit(chain.namespace, data, { signal });
       const distance = confirmation.header.height - block.dataHeight;
       // Anyone can submit the statement with a different counter, even ahead of its data.
-      if (distance > 0n && distance <= DATA_BLOCKS_MAX) break;
+      if (distance > 0n && distance <= windowOf(block)) break;
     }
     this.#backlog.remove(block);
     observer.stated(number);
@@ -280,7 +294,7 @@ export class BondSigner {
   async #renewData(signal: AbortSignal): Promise<void> {
     const { client, chain, random, observer, logger } = this.#ports;
     const { newest } = this.#backlog;
-    const late = this.#backlog.late(DATA_AGE_MAX, COPIES_MAX);
+    const late = this.#backlog.late(MARGIN, COPIES_MAX);
     if (late.length === 0) return;
     const bodies = await this.#bodiesOf(late, signal);
     const submissions = late.map(async (block) => {
@@ -293,9 +307,13 @@ export class BondSigner {
         block.dataHeight = newest?.height ?? block.height;
         return;
       }
-      const copy = encodeCopy({ counter: anyCounter(random), hash: blockHash, body });
-      const { confirmation } = await client.submit(chain.namespace, copy, { signal });
-      block.dataHeight = confirmation.header.height;
+      let first: Height | undefined;
+      for (const copy of encodeCopies({ counter: anyCounter(random), hash: blockHash, body }, block.layout)) {
+        const { height } = (await client.submit(chain.namespace, copy, { signal })).confirmation.header;
+        first ??= height;
+        if (height - first + MARGIN > windowOf(block)) throw new SlowCopyError(block);
+      }
+      block.dataHeight = first ?? block.dataHeight;
       observer.copied();
     });
     await Promise.all(submissions);
@@ -305,15 +323,21 @@ export class BondSigner {
   async #bodiesOf(blocks: readonly Waiting[], signal: AbortSignal): Promise<ReadonlyMap<Hash, Uint8Array>> {
     const { client, chain } = this.#ports;
     const wanted = new Set(blocks.map((block) => block.hash));
+    const layouts = new Set(blocks.flatMap(({ layout }) => (layout ? [Entry.bodyId(layout)] : [])));
+    const bodies = new Bodies();
     const found = new Map<Hash, Uint8Array>();
-    const [from, to] = [blocks[0]?.height, blocks.at(-1)?.height];
+    const [from, to] = [blocks[0]?.firstHeight, blocks.at(-1)?.height];
     if (from === undefined || to === undefined) return found;
     for await (const block of client.follow(chain.namespace, { from, signal, skipsEmpty: true })) {
       for (const { data } of block.transactions) {
         const entry = Entry.decode(data);
-        if (entry?.kind === "block" && wanted.has(entry.hash) && payloadIn(entry) !== undefined) {
-          found.set(entry.hash, entry.body);
-        }
+        if (entry === undefined || entry.kind === "settings" || !wanted.has(entry.hash)) continue;
+        const isSplit = entry.kind === "part" && entry.layout.digests.length > 1;
+        if (isSplit && !layouts.has(Entry.bodyId(entry.layout))) continue;
+        const body = entry.kind === "block" ? entry.body : isSplit ? bodies.add(entry) : entry.data;
+        // The copy of a split block must have the confirmed body, and not another encoding of the same block.
+        const isExpected = isSplit || layouts.size === 0;
+        if (body !== undefined && isExpected && payloadIn({ hash: entry.hash, body })) found.set(entry.hash, body);
       }
       if (block.header.height >= to) break;
     }

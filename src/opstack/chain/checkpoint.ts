@@ -10,7 +10,7 @@ import { codeOf } from "../../base/runtime/errors.ts";
 import { Serial } from "../../base/runtime/serial.ts";
 import * as Header from "../../protocol/Header.ts";
 import { Height } from "../../protocol/scalars.ts";
-import { inForceOf, type Chain, type ConfirmedChain } from "./confirmedChain.ts";
+import { inForceOf, NO_ASSEMBLIES, type Chain, type ConfirmedChain } from "./confirmedChain.ts";
 import * as Entry from "./entry.ts";
 import type { ReadStep, Start } from "./readChain.ts";
 
@@ -66,6 +66,8 @@ export class Checkpoints {
   #all: readonly Checkpoint[];
   /** The state before the Crema block that is being read. */
   #before: ConfirmedChain | undefined;
+  /** Whether a checkpoint is waiting for a Crema block before which no parts are pending. */
+  #isDue = false;
   readonly #saves = new Serial();
 
   private constructor(file: string, chain: Chain, all: readonly Checkpoint[]) {
@@ -92,7 +94,11 @@ export class Checkpoints {
     // A Crema block ends with a step without an outcome.
     if (outcome !== undefined) return;
     this.#before = state;
-    if (before?.hasBegun !== true || !isDue(before.head.number, state.head.number)) return;
+    if (before?.hasBegun !== true) return;
+    this.#isDue ||= isDue(before.head.number, state.head.number);
+    // The file holds no parts, so a reader that continued between two of them would miss their block.
+    if (!this.#isDue || before.assemblies.size > 0) return;
+    this.#isDue = false;
     const checkpoint = { state: before, height: Height(header.height), block: Header.hash(header) };
     const older = this.#all.filter(({ height }) => height < header.height);
     this.#all = [...older, checkpoint].slice(-CHECKPOINTS_MAX);
@@ -141,7 +147,7 @@ function encode(chain: Chain, all: readonly Checkpoint[]): string {
   const places = [...settings.keys()];
   const checkpoints = all.map(({ height, block, state }) => {
     const place = state.settings === undefined ? undefined : places.indexOf(state.settings.hash);
-    return { height, block, ...state, settings: place };
+    return { height, block, ...state, settings: place, assemblies: undefined };
   });
   const entries = [...settings.values()].map((entry) => toHex(Entry.encode(entry)));
   const body = toJson({ version: VERSION, chain: nameOf(chain), settings: entries, checkpoints });
@@ -164,7 +170,12 @@ async function load(file: string, chain: Chain): Promise<readonly Checkpoint[] |
     return parsed.data.checkpoints.map(({ height, block, settings: place, submitter, ...rest }) => ({
       height: Height(height),
       block,
-      state: { ...rest, submitter, settings: place === undefined ? undefined : settings[place] },
+      state: {
+        ...rest,
+        submitter,
+        assemblies: NO_ASSEMBLIES,
+        settings: place === undefined ? undefined : settings[place],
+      },
     }));
   } catch (error) {
     const isMissing = codeOf(error) === "ENOENT";

@@ -2,7 +2,9 @@ import { equalBytes } from "../../base/codec/hex.ts";
 import { verifyEd25519Native } from "../../base/crypto/ed25519Native.ts";
 import { keccakHash, type Hash } from "../../base/crypto/hash.ts";
 import * as Entry from "./entry.ts";
+import { isIntact, join, type Assembly } from "./parts.ts";
 import * as Settings from "./settings.ts";
+import { ENTRIES_2 } from "./switches.ts";
 
 /** The constants of a chain. */
 export interface Chain extends Entry.Place {
@@ -30,7 +32,11 @@ export interface ConfirmedChain {
   readonly settings: InForce | undefined;
   /** Timestamp of the newest Crema block that contains the settings in force. */
   readonly settingsAtMs: bigint;
+  /** PART-4: the incomplete candidates for the next block, by the index of their submitter. */
+  readonly assemblies: ReadonlyMap<number, Assembly>;
 }
+
+export const NO_ASSEMBLIES: ConfirmedChain["assemblies"] = new Map();
 
 /** Why an entry is ignored. These values are also metric labels. */
 export type Ignored =
@@ -39,6 +45,10 @@ export type Ignored =
   | "other settings"
   | "not the next block"
   | "too few signatures"
+  | "parts are not allowed"
+  | "damaged part"
+  | "repeated part"
+  | "replaced part"
   | "not the owner's"
   | "old settings"
   /** A repetition of the settings in force (CHAIN-6). */
@@ -46,6 +56,8 @@ export type Ignored =
 
 export type Outcome =
   | { readonly kind: "block"; readonly entry: Entry.BlockEntry }
+  /** A part of a block that is still incomplete. */
+  | { readonly kind: "part" }
   /** `abandoned` is the previous head, if the settings abandon confirmed blocks. */
   | { readonly kind: "settings"; readonly inForce: InForce; readonly abandoned: Entry.BlockId | undefined }
   | { readonly kind: "ignored"; readonly why: Ignored };
@@ -66,7 +78,7 @@ export function settingsAgeMs({ settings, settingsAtMs }: ConfirmedChain, nowMs:
 }
 
 export function begin(from: Entry.BlockId): ConfirmedChain {
-  const nothing = { submitter: undefined, settings: undefined, settingsAtMs: 0n };
+  const nothing = { submitter: undefined, settings: undefined, settingsAtMs: 0n, assemblies: NO_ASSEMBLIES };
   return { begin: from, hasBegun: from.number === 0n, head: from, ...nothing };
 }
 
@@ -77,6 +89,7 @@ export function begin(from: Entry.BlockId): ConfirmedChain {
 export function apply(chain: Chain, state: ConfirmedChain, transaction: Uint8Array, timestampMs: bigint): Step {
   const entry = Entry.decode(transaction);
   if (entry === undefined) return ignored(state, "not an entry");
+  if (entry.kind === "part") return applyPart(chain, state, entry);
   return entry.kind === "block" ? applyBlock(chain, state, entry) : applySettings(chain, state, entry, timestampMs);
 }
 
@@ -90,18 +103,62 @@ function applyBlock(chain: Chain, state: ConfirmedChain, entry: Entry.BlockEntry
   if (settings === undefined) return ignored(state, "no settings yet");
   if (entry.settings !== settings.hash) return ignored(state, "other settings");
   if (!isSigned(chain, settings.settings, entry)) return ignored(state, "too few signatures");
+  return confirm(state, entry);
+}
+
+/** PART-4: a block takes its place in the order with the last of its parts. */
+function applyPart(chain: Chain, state: ConfirmedChain, part: Entry.PartEntry): Step {
+  const { settings, hasBegun, head } = state;
+  // A reader that has not begun also follows the rivals of its starting block, because they can replace that block's parts.
+  if (hasBegun ? !isNext(state, part) : part.number !== head.number) return ignored(state, "not the next block");
+  if (settings === undefined) return ignored(state, "no settings yet");
+  if (part.settings !== settings.hash) return ignored(state, "other settings");
+  if (!(ENTRIES_2 in settings.settings.forks)) return ignored(state, "parts are not allowed");
+  if (!isSigned(chain, settings.settings, part)) return ignored(state, "too few signatures");
+  if (!isIntact(part)) return ignored(state, "damaged part");
+  const { index, data, ...heading } = part;
+  const { layout } = part;
+  const submitter = part.signatures[0]?.checker ?? 0;
+  const id = assemblyId(chain, part, submitter);
+  const held = layout.digests.length === 1 ? undefined : state.assemblies.get(submitter);
+  if (held !== undefined && held.id !== id && held.round >= layout.round) return ignored(state, "replaced part");
+  const pieces = new Map(held?.id === id ? held.pieces : []);
+  if (pieces.has(index)) return ignored(state, "repeated part");
+  const body = join(layout, pieces.set(index, data));
+  if (body !== undefined) {
+    return isNext(state, part)
+      ? confirm(state, { ...heading, kind: "block", body })
+      : ignored(state, "not the next block");
+  }
+  const assemblies = new Map(state.assemblies).set(submitter, { round: layout.round, id, pieces });
+  return { state: { ...state, assemblies }, outcome: { kind: "part" } };
+}
+
+/** Parts belong together if the checkers signed the same message for them. */
+export function assemblyId(place: Entry.Place, block: Entry.BlockStatement | Entry.PartEntry, submitter: number): Hash {
+  return keccakHash(Entry.blockMessage(place, block, submitter));
+}
+
+function confirm(state: ConfirmedChain, entry: Entry.BlockEntry): Step {
   const head = { number: entry.number, hash: entry.hash };
   const submitter = entry.signatures[0]?.checker;
-  return { state: { ...state, hasBegun: true, head, submitter }, outcome: { kind: "block", entry } };
+  return {
+    state: { ...state, hasBegun: true, head, submitter, assemblies: NO_ASSEMBLIES },
+    outcome: { kind: "block", entry },
+  };
 }
 
 /** CHAIN-7: until a reader has found its starting block, it accepts only that block. */
-function isNext({ hasBegun, head }: ConfirmedChain, { number, parent, hash }: Entry.BlockEntry): boolean {
+function isNext({ hasBegun, head }: ConfirmedChain, { number, parent, hash }: Entry.BlockPosition): boolean {
   return hasBegun ? number === head.number + 1n && parent === head.hash : number === head.number && hash === head.hash;
 }
 
 /** Whether exactly the required number of checkers have signed. */
-export function isSigned(place: Entry.Place, settings: Settings.Settings, entry: Entry.BlockEntry): boolean {
+export function isSigned(
+  place: Entry.Place,
+  settings: Settings.Settings,
+  entry: Entry.BlockEntry | Entry.PartEntry,
+): boolean {
   const { signatures } = entry;
   const { checkers } = settings;
   const areDifferent = new Set(signatures.map(({ checker }) => checker)).size === signatures.length;
@@ -124,7 +181,7 @@ function applySettings(chain: Chain, state: ConfirmedChain, entry: Entry.Setting
   if (present !== undefined && !isAbove(inForce, present)) return ignored(state, "old settings");
   const message = Entry.settingsMessage(chain, entry.settings);
   if (!verifyEd25519Native(chain.owner, message, entry.signature)) return ignored(state, "not the owner's");
-  const next = continued({ ...state, settingsAtMs: timestampMs }, inForce);
+  const next = continued({ ...state, settingsAtMs: timestampMs, assemblies: NO_ASSEMBLIES }, inForce);
   const abandoned = next.head.number < state.head.number || isSibling(next.head, state.head) ? state.head : undefined;
   return { state: next, outcome: { kind: "settings", inForce, abandoned } };
 }

@@ -11,6 +11,7 @@ import { NamespaceId, U64_MAX } from "../../protocol/scalars.ts";
 import type { Chain } from "./confirmedChain.ts";
 import * as Entry from "./entry.ts";
 import * as Settings from "./settings.ts";
+import { ENTRIES_2, SUSPENDED } from "./switches.ts";
 
 /** Prepared settings, which the owner signs before they are published. */
 export interface Draft {
@@ -115,12 +116,24 @@ export function describe({
     ...[...dates].flatMap((fork) => {
       const time = forks[fork];
       if (time === present?.forks[fork]) return [];
-      return [time === undefined ? `Fork ${fork} is no longer listed.` : `Fork ${fork} begins ${dateOf(time)}.`];
+      return [describeFork(fork, time)];
     }),
     ...(order === present?.order ? [] : [ORDER_CHANGES[order ?? "sequencer"]]),
     ...(continueFrom ? [`The chain continues from block ${String(continueFrom.number)}, ${continueFrom.hash}.`] : []),
     ...notes,
   ];
+}
+
+function describeFork(fork: string, time: number | undefined): string {
+  if (fork === SUSPENDED) {
+    return time === undefined ? "The chain returns to Crema." : "The chain leaves Crema: no more blocks are confirmed.";
+  }
+  if (fork !== ENTRIES_2) {
+    return time === undefined ? `Fork ${fork} is no longer listed.` : `Fork ${fork} begins ${dateOf(time)}.`;
+  }
+  if (time === undefined) return "Blocks use entry format 1, so each must fit in one Crema transaction.";
+  const when = time === 0 ? "from now on" : `starting ${dateOf(time)}`;
+  return `Blocks use entry format 2 ${when}. Sidecars and bond signers that know only format 1 stop there, so upgrade them first.`;
 }
 
 function dateOf(seconds: number): string {

@@ -2,9 +2,18 @@ import { ZERO_HASH } from "../../base/crypto/hash.ts";
 import { keepNewest } from "../../base/runtime/keepNewest.ts";
 import { U64_MAX, type Height } from "../../protocol/scalars.ts";
 import type { Client } from "../../sdk/client.ts";
-import { apply, begin, isSigned, type Chain, type ConfirmedChain, type InForce } from "./confirmedChain.ts";
+import {
+  apply,
+  begin,
+  isSigned,
+  NO_ASSEMBLIES,
+  type Chain,
+  type ConfirmedChain,
+  type InForce,
+} from "./confirmedChain.ts";
 import * as Entry from "./entry.ts";
 import { LEAD_MS } from "./readChain.ts";
+import type { Settings } from "./settings.ts";
 
 /** Only the newest blocks are kept. */
 export const BLOCKS_MAX = 200_000;
@@ -22,8 +31,8 @@ export interface Survey {
 
 /**
  * Reads the namespace up to its latest block, to help the owner decide where the chain continues. Unlike a sidecar, a survey
- * cannot start from a block on L1, because L1 may contradict the namespace. It starts from the first block that the current
- * checkers signed.
+ * cannot start from a block on L1, because L1 may contradict the namespace. It starts from the parent of the first block that
+ * the current checkers signed.
  *
  * @param timeMs Timestamp of the chain's latest block on L1, or the current time.
  */
@@ -50,11 +59,19 @@ const NOWHERE: Entry.BlockId = { number: U64_MAX, hash: ZERO_HASH };
 async function read(client: Pick<Client, "follow">, chain: Chain, from: Height, signal: AbortSignal): Promise<Survey> {
   let state = begin(NOWHERE);
   const blocks = new Map<bigint, Entry.BlockId>();
+  let named: Settings["continueFrom"];
   for await (const block of client.follow(chain.namespace, { from, signal, skipsEmpty: true })) {
     for (const { data } of block.transactions) {
-      const step = apply(chain, beginAt(chain, state, data), data, block.header.timestamp);
+      const parent = provenParent(chain, state, data);
+      if (parent !== undefined) {
+        state = { ...state, hasBegun: true, head: parent, assemblies: NO_ASSEMBLIES };
+        blocks.clear();
+        blocks.set(parent.number, parent);
+      }
+      const step = apply(chain, state, data, block.header.timestamp);
       ({ state } = step);
-      if (step.outcome.kind === "ignored" || !state.hasBegun) continue;
+      if (step.outcome.kind === "settings") named = step.outcome.inForce.settings.continueFrom ?? named;
+      if (step.outcome.kind === "ignored" || step.outcome.kind === "part" || !state.hasBegun) continue;
       // Blocks above the head were abandoned.
       for (let number = state.head.number + 1n; blocks.delete(number); number++);
       blocks.set(state.head.number, state.head);
@@ -62,17 +79,19 @@ async function read(client: Pick<Client, "follow">, chain: Chain, from: Height, 
     }
     if (block.isNewest) break;
   }
-  const named = state.settings?.settings.continueFrom;
   const start = named && { number: BigInt(named.number), hash: named.hash };
   return { settings: state.settings, head: state.hasBegun ? state.head : start, blocks };
 }
 
-/** Makes the reader begin with this block if it has enough signatures. */
-function beginAt(chain: Chain, state: ConfirmedChain, transaction: Uint8Array): ConfirmedChain {
-  const { settings, hasBegun } = state;
-  const entry = hasBegun || settings === undefined ? undefined : Entry.decode(transaction);
-  if (entry?.kind !== "block" || settings === undefined) return state;
-  if (entry.settings !== settings.hash || !isSigned(chain, settings.settings, entry)) return state;
-  const { number, hash } = entry;
-  return { ...state, begin: { number, hash }, head: { number, hash } };
+/**
+ * Checkers sign only children of the confirmed head, so a signed entry proves that its parent was confirmed. Returns that parent
+ * if the survey has missed it. It may have begun between two parts, or with a block that had lost or was replayed.
+ */
+function provenParent(chain: Chain, state: ConfirmedChain, transaction: Uint8Array): Entry.BlockId | undefined {
+  const { settings, hasBegun, head } = state;
+  const entry = Entry.decode(transaction);
+  if (settings === undefined || entry === undefined || entry.kind === "settings") return undefined;
+  const parent = { number: entry.number - 1n, hash: entry.parent };
+  const isKnown = hasBegun && (parent.number < head.number || parent.hash === head.hash);
+  return isKnown || entry.settings !== settings.hash || !isSigned(chain, settings.settings, entry) ? undefined : parent;
 }

@@ -3,7 +3,8 @@ import type { Clock } from "../../base/runtime/clock.ts";
 import { timeLimit } from "../../base/runtime/timeLimit.ts";
 import { isSigned, type Chain } from "../chain/confirmedChain.ts";
 import * as Entry from "../chain/entry.ts";
-import { unpack, type Payload } from "../payload.ts";
+import { entryFormat } from "../chain/switches.ts";
+import { isBinary, unpack, type Payload } from "../payload.ts";
 import type { Checker } from "./checker.ts";
 import type { Confirmed } from "./confirmed.ts";
 import type { Halt } from "./halt.ts";
@@ -52,8 +53,8 @@ export class Attester {
   /** `request` is the block entry, signed by the requesting checker. That signature is verified before any expensive work. */
   async attest(request: Uint8Array, signal: AbortSignal): Promise<Attestation> {
     const { chain, confirmed, judge, checker, halt, clock } = this.#ports;
-    const entry = Entry.decode(request);
-    if (entry?.kind !== "block") return refused("the request is not a block entry");
+    const entry = Entry.decodeRequest(request);
+    if (entry === undefined) return refused("the request is not a block entry");
     const why = halt.reason;
     if (why !== undefined) return refused(why, false);
     const own = checker.seat();
@@ -73,11 +74,15 @@ export class Attester {
       if (head.number + 1n < entry.number) return refused("this sidecar is behind", false);
       if (head.number >= entry.number || head.hash !== entry.parent)
         return refused("the block's parent is not the confirmed head");
-      const asked = this.#admit(submitter, entry, request);
+      const asked = this.#admit(submitter, entry);
       if (asked === undefined) return refused("too soon after this checker's previous block", false);
       const { payload } = asked;
       const isSame = payload?.number === entry.number && payload.parent === entry.parent && payload.hash === entry.hash;
       if (payload === undefined || !isSame) return refused("the payload does not match the entry");
+      // PART-1: sidecars that know only format 1 would disagree with the others if one height had blocks in both formats.
+      const format = entryFormat(own.settings, payload.timestamp);
+      if ([entry.layout !== undefined, isBinary(entry.body)].includes(format !== 2))
+        return refused(`the block must be in entry format ${String(format)}`);
       const verdict = await judge.judge(payload, limit.signal);
       if (verdict.kind === "unknown") return refused(verdict.reason, false);
       if (verdict.kind === "invalid") return refused(`${verdict.rule}: ${verdict.reason}`);
@@ -94,10 +99,11 @@ export class Attester {
    * Limits how often a checker can request a signature, because unpacking and executing blocks is expensive. Honest sequencers
    * need seconds to build another block on the same parent. Returns undefined if the request comes too soon.
    */
-  #admit(checker: number, { parent, body }: Entry.BlockEntry, bytes: Uint8Array): Asked | undefined {
-    const request = keccakHash(bytes);
+  #admit(checker: number, { parent, body }: Entry.BlockEntry): Asked | undefined {
+    // A new round for the same body costs no new check.
+    const request = keccakHash(body);
     const last = this.#asked.get(checker);
-    if (last?.request === request) return last;
+    if (last?.request === request && last.parent === parent) return last;
     const askedMs = this.#ports.clock.monotonicMs();
     if (last?.parent === parent && askedMs - last.askedMs < NEXT_BLOCK_MS) return undefined;
     const asked = { request, parent, askedMs, payload: unpack(body) };

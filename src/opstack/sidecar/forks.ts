@@ -1,4 +1,5 @@
 import type { Settings } from "../chain/settings.ts";
+import { SWITCHES } from "../chain/switches.ts";
 
 /** A fork that begins at different times in the settings and in op-node. */
 export interface ForkDifference {
@@ -14,6 +15,7 @@ export function forkDifference(
 ): ForkDifference | undefined {
   let found: ForkDifference | undefined;
   for (const fork of new Set([...Object.keys(forks), ...nodes.keys()])) {
+    if (SWITCHES.has(fork)) continue;
     const own = forks[fork];
     const [wanted, given] = [own === undefined ? undefined : BigInt(own), nodes.get(fork)];
     if (wanted === given) continue;

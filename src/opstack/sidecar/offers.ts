@@ -1,22 +1,20 @@
 import type { Hash } from "../../base/crypto/hash.ts";
-import { sleep, type Clock } from "../../base/runtime/clock.ts";
+import { sleep } from "../../base/runtime/clock.ts";
 import { messageOf } from "../../base/runtime/errors.ts";
 import { keepNewest } from "../../base/runtime/keepNewest.ts";
-import type { Logger } from "../../base/runtime/logger.ts";
-import { retryUntilAborted } from "../../base/runtime/retry.ts";
 import { aborted, isAborted, timeLimit } from "../../base/runtime/timeLimit.ts";
-import type { Client } from "../../sdk/client.ts";
-import { ProblemError } from "../../sdk/errors.ts";
-import type { Chain, InForce } from "../chain/confirmedChain.ts";
+import { assemblyId, type InForce } from "../chain/confirmedChain.ts";
 import * as Entry from "../chain/entry.ts";
-import { pack, type Payload } from "../payload.ts";
-import type { Checker } from "./checker.ts";
+import { partBytesFor, split } from "../chain/parts.ts";
+import { entryFormat } from "../chain/switches.ts";
+import { BINARY_BYTES_MAX, pack, packBinary, type Payload } from "../payload.ts";
+import type { Checker, Seat } from "./checker.ts";
 import type { Confirmed } from "./confirmed.ts";
 import type { Halt } from "./halt.ts";
-import type { Metrics } from "./metrics.ts";
-import type { Obstacles } from "./obstacles.ts";
 import type { Peers } from "./peers.ts";
+import { waitForRivals } from "./rivals.ts";
 import type { SigningJudge } from "./signingJudge.ts";
+import { Submitter, type SubmitterPorts } from "./submitter.ts";
 import { distance } from "./turn.ts";
 
 /** Maximum number of blocks tracked as op-node's own. */
@@ -29,8 +27,7 @@ const REFUSED_MS = 2_000;
  * read it.
  */
 const AHEAD_MS = 2_000;
-/** Timeout after which the block is resubmitted. Submission is idempotent. */
-const SUBMISSION_MS = 30_000;
+const FORMAT_REMEDY = "the owner can allow larger blocks with `crema op-sidecar settings --entry-format 2`";
 
 /** The result for a block that op-node has offered. */
 export type OfferResult =
@@ -40,18 +37,12 @@ export type OfferResult =
   /** The block can never be confirmed. */
   | { readonly kind: "refused"; readonly reason: string };
 
-export interface OffersPorts {
-  readonly chain: Chain;
+export interface OffersPorts extends SubmitterPorts {
   readonly confirmed: Confirmed;
   readonly judge: SigningJudge;
   readonly peers: Peers;
-  readonly client: Pick<Client, "submit">;
-  readonly clock: Clock;
-  readonly logger: Logger;
   readonly checker: Checker;
   readonly halt: Halt;
-  readonly obstacles: Obstacles;
-  readonly metrics: Metrics;
   /** TURN-1: how long a checker waits for each checker before it. */
   readonly standbyDelayMs: number;
   readonly signal: AbortSignal;
@@ -62,9 +53,13 @@ export class Offers {
   readonly #ports: OffersPorts;
   readonly #open = new Map<Hash, Promise<OfferResult>>();
   readonly #offered = new Set<Hash>();
+  readonly #submitter: Submitter;
+  /** Whether a block with several parts is on its way. */
+  #isSplitting = false;
 
   constructor(ports: OffersPorts) {
     this.#ports = ports;
+    this.#submitter = new Submitter(ports);
   }
 
   /** Whether op-node has built this block itself. */
@@ -132,7 +127,7 @@ export class Offers {
     offeredMs: number,
     signal: AbortSignal,
   ): Promise<string | undefined> {
-    const { chain, checker, judge, peers, clock, confirmed, halt } = this.#ports;
+    const { checker, judge, clock, confirmed, halt } = this.#ports;
     if (halt.reason !== undefined) return halt.reason;
     if (inForce === undefined) return "the chain has no settings yet";
     if (!confirmed.hasBegun) return "the chain's settings have to name a block to continue from";
@@ -152,12 +147,65 @@ export class Offers {
     if (places > 0) await sleep(clock, Math.max(0, dueMs - clock.wallMs()), signal);
     if (isAborted(signal)) return undefined;
 
+    const statement = await this.#statementOf(payload, hash, own, signal).catch((error: unknown) =>
+      this.#pause(signal, `Crema's size limit is not known: ${messageOf(error)}`),
+    );
+    if (typeof statement !== "object") return statement;
+    const isSplit = (statement.layout?.digests.length ?? 1) > 1;
+    if (places > 0) await waitForRivals(this.#ports, { place: own.place, isSplit }, signal);
+    if (isAborted(signal)) return undefined;
+    if (!isSplit) return this.#publish(statement, own, offeredMs, signal);
+    // PART-5: op-node builds another block when it tires of waiting. If that replaced the first, neither might ever be complete.
+    while (this.#isSplitting && !isAborted(signal)) await sleep(clock, RETRY_MS, signal);
+    if (isAborted(signal)) return undefined;
+    this.#isSplitting = true;
+    try {
+      return await this.#publish(statement, own, offeredMs, signal);
+    } finally {
+      this.#isSplitting = false;
+    }
+  }
+
+  /** Packs the block in the format that the settings demand. Resolves to the reason if it is too large. */
+  async #statementOf(
+    payload: Payload,
+    settings: Hash,
+    own: Seat,
+    signal: AbortSignal,
+  ): Promise<Entry.BlockStatement | string> {
+    const { confirmed, clock } = this.#ports;
+    const { number, parent, hash, timestamp } = payload;
+    const { signatures } = own.settings;
+    const isSplittable = entryFormat(own.settings, timestamp) === 2;
+    const body = isSplittable ? packBinary(payload) : pack(payload);
+    if (body === undefined) return `it is larger than ${String(BINARY_BYTES_MAX)} bytes: lower the chain's gas limit`;
+    const limit = await this.#submitter.entryBytesMax(body.length + Entry.partOverhead(signatures, 1), signal);
+    const statement = { number, parent, hash, settings, body };
+    const tooLarge = `it is too large for Crema, with ${String(body.length)} bytes`;
+    if (!isSplittable) {
+      // Just below the limit, it depends on the lease, and Crema's nodes decide.
+      return body.length > limit ? `${tooLarge} where an entry holds ${String(limit)}: ${FORMAT_REMEDY}` : statement;
+    }
+    const partBytes = partBytesFor(body.length, signatures, limit);
+    if (partBytes === undefined) return `${tooLarge} in ${String(Entry.PARTS_MAX)} parts: lower the chain's gas limit`;
+    const next = (confirmed.state.assemblies.get(own.place)?.round ?? 0n) + 1n;
+    const nowMs = BigInt(Math.floor(clock.wallMs()));
+    // Someone with this checker's key may have used up the rounds for this height.
+    return { ...statement, layout: Entry.layoutOf(body, partBytes, BigInt.asUintN(64, next > nowMs ? next : nowMs)) };
+  }
+
+  /** Collects the signatures, and submits the block. Resolves like `#attempt`. */
+  async #publish(
+    statement: Entry.BlockStatement,
+    { place, settings }: Seat,
+    offeredMs: number,
+    signal: AbortSignal,
+  ): Promise<string | undefined> {
+    const { chain, checker, peers, clock, confirmed } = this.#ports;
     const askedMs = clock.monotonicMs();
-    const { number, parent, hash: block } = payload;
-    const statement = { number, parent, hash: block, settings: hash, body: pack(payload) };
-    const signature = checker.sign(Entry.blockMessage(chain, statement, own.place));
-    const entry = { kind: "block" as const, ...statement, signatures: [{ checker: own.place, signature }] };
-    const others = await peers.collect(chain, settings, entry, settings.signatures - 1, signal);
+    const signature = checker.sign(Entry.blockMessage(chain, statement, place));
+    const request = { kind: "block" as const, ...statement, signatures: [{ checker: place, signature }] };
+    const others = await peers.collect(chain, settings, request, settings.signatures - 1, signal);
     if (isAborted(signal)) return undefined;
     if (others === undefined) {
       await this.#pause(signal, "too few checkers have signed it");
@@ -167,11 +215,24 @@ export class Offers {
     this.#measure("signatures", askedMs);
 
     const submittedMs = clock.monotonicMs();
-    const refusal = await this.#submit(
-      Entry.encode({ ...entry, signatures: [...entry.signatures, ...others] }),
-      signal,
-    );
-    if (refusal !== undefined) return refusal;
+    const entry = { ...request, signatures: [...request.signatures, ...others] };
+    const { layout } = entry;
+    const entries: readonly Entry.Entry[] = layout === undefined ? [entry] : split(entry, layout);
+    const refusal = await this.#submitter.submit(entries.map(Entry.encode), signal);
+    if (refusal !== undefined) {
+      // In format 2, the next attempt uses the limit that the node has named.
+      return layout ? this.#pause(signal, refusal) : `it is too large for Crema (${refusal}): ${FORMAT_REMEDY}`;
+    }
+    // The entries are final. The signal aborts as soon as this sidecar has read them, unless a late part has replaced them.
+    if (layout === undefined || entries.length === 1) await aborted(signal);
+    else {
+      const id = assemblyId(chain, entry, place);
+      await confirmed.until(() => {
+        const held = confirmed.state.assemblies.get(place);
+        return held !== undefined && held.id !== id && held.round >= layout.round;
+      }, signal);
+      if (!isAborted(signal)) return this.#pause(signal, "another block with this sidecar's key replaced its parts");
+    }
     this.#measure("confirmation", submittedMs);
     return undefined;
   }
@@ -182,36 +243,8 @@ export class Offers {
     return undefined;
   }
 
-  /**
-   * Submits until the signal aborts, because a node can lose the entry. Resolves to the reason if the entry can never be
-   * accepted.
-   */
-  async #submit(entry: Uint8Array, signal: AbortSignal): Promise<string | undefined> {
-    const { client, chain, obstacles, metrics, clock, logger } = this.#ports;
-    const onFailure = (error: unknown): void => {
-      logger.warn("Crema did not accept the block; retrying", { error });
-      metrics.notTaken.inc();
-      obstacles.notConfirmed(`Crema did not accept it: ${messageOf(error)}`);
-    };
-    const backoff = { firstMs: RETRY_MS, maxMs: RETRY_MS };
-    try {
-      await retryUntilAborted({ clock, signal, backoff, isTransient: (error) => !isTooLarge(error), onFailure }, () =>
-        client.submit(chain.namespace, entry, { signal, timeoutMs: SUBMISSION_MS }),
-      );
-    } catch (error) {
-      if (!isTooLarge(error)) throw error;
-      return `it is too large for Crema: ${error.problem.detail}`;
-    }
-    // The entry is final. The signal aborts as soon as this sidecar has read it.
-    return aborted(signal);
-  }
-
   #measure(step: "check" | "signatures" | "confirmation", sinceMs: number): void {
     const { metrics, clock } = this.#ports;
     metrics.stepSeconds.observe({ step }, (clock.monotonicMs() - sinceMs) / 1_000);
   }
-}
-
-function isTooLarge(error: unknown): error is ProblemError {
-  return error instanceof ProblemError && error.code === "transaction-too-large";
 }

@@ -5,11 +5,12 @@ import { limitRate, type RateLimit } from "../../base/http/rateLimit.ts";
 import { createServer } from "../../base/http/server.ts";
 import { keepNewest } from "../../base/runtime/keepNewest.ts";
 import { CHECKERS_MAX } from "../chain/settings.ts";
+import { BINARY_BYTES_MAX } from "../payload.ts";
 import { ATTEST_PATH } from "./peers.ts";
 import type { Sidecar } from "./sidecar.ts";
 
-/** Maximum size of a block entry. Crema's own limit for a transaction is lower. */
-const REQUEST_BYTES_MAX = 8 * 1024 * 1024;
+/** A request holds a whole block and its heading. */
+const REQUEST_BYTES_MAX = BINARY_BYTES_MAX + 4_096;
 const RATE_LIMIT: RateLimit = { requestsMax: 100, windowMs: 1_000, addressesMax: 1_000 };
 export const CONNECTIONS_MAX = 64;
 const CONFLICT = 409;

@@ -4,7 +4,8 @@ import type { Rpc } from "../../../src/base/http/rpcClient.ts";
 import { systemClock } from "../../../src/base/runtime/clock.ts";
 import { silentLogger } from "../../../src/base/runtime/logger.ts";
 import { systemRandom } from "../../../src/base/runtime/random.ts";
-import { sidecarBlocks } from "../../../src/opstack/bond/blockData.ts";
+import { PART_BLOCKS_MAX } from "../../../src/opstack/bond/blockData.ts";
+import { createBondFilter } from "../../../src/opstack/bond/bondFilter.ts";
 import { BondSigner, COPIES_MAX, DATA_AGE_MAX, KeyInUseError } from "../../../src/opstack/bond/bondSigner.ts";
 import { createSigningRecord, openSigningRecord, type SigningRecord } from "../../../src/opstack/bond/signingRecord.ts";
 import type { BlockId } from "../../../src/opstack/chain/entry.ts";
@@ -129,8 +130,7 @@ class World {
   accepted(): readonly bigint[] {
     const [start, ...blocks] = this.crema.blocks;
     if (start === undefined) return [];
-    const filter = WithSequencer.createFilter({
-      ...sidecarBlocks,
+    const filter = createBondFilter({
       isSigned: Statement.signedBy(SEQUENCER.address, DOMAIN),
       start: start.header.height,
       isValid: () => true,
@@ -139,7 +139,7 @@ class World {
     let state = WithSequencer.begin(start.header, genesis.hash);
     const numbers: bigint[] = [];
     for (const [i, block] of blocks.entries()) {
-      const recent = blocks.slice(Math.max(0, i - WithSequencer.DATA_BLOCKS_MAX), i);
+      const recent = blocks.slice(Math.max(0, i - PART_BLOCKS_MAX), i);
       const step = filter.apply(state, recent, block, { upTo: 1_000_000n, entries: [] });
       ({ state } = step);
       for (const item of step.input) if (item.kind === "signed") numbers.push(item.number);
@@ -363,5 +363,32 @@ describe("BOND-5: a late statement", () => {
     await world.start();
     await expect.poll(() => world.accepted()).toEqual([block.number]);
     expect(world.statements.length).toBeGreaterThan(1);
+  });
+});
+
+describe("BOND-5, BOND-6: blocks in entry format 2", () => {
+  const [small = genesis, large = genesis] = chain(genesis, 2);
+  const parts = first.partsOf(large, 3);
+
+  it("are accepted by the filter with their parts far apart, and with forged parts in between", async () => {
+    world = await new World().prepare();
+    await world.start();
+    world.crema.append(...first.partsOf(small, 1));
+    await world.expectSigned([small]);
+    for (const part of parts) {
+      for (let i = 0; i < 40; i++) world.crema.append();
+      world.crema.append(part.with(-1, (part.at(-1) ?? 0) ^ 1), part);
+    }
+    await world.expectSigned([small, large]);
+    expect([world.accepted(), world.copies]).toEqual([[2n, 3n], 0]);
+  });
+
+  it("are copied in parts if their statement is late", async () => {
+    world = await new World().prepare();
+    for (const entry of [...first.partsOf(small, 1), ...parts]) world.crema.append(entry);
+    for (let i = 0; i < PART_BLOCKS_MAX; i++) world.crema.append();
+    await world.start();
+    await world.expectSigned([small, large]);
+    expect([world.accepted(), world.copies]).toEqual([[2n, 3n], 2]);
   });
 });

@@ -2,8 +2,9 @@ import { toHex } from "../../../src/base/codec/hex.ts";
 import { hashBytes, keccakHash, type Hash } from "../../../src/base/crypto/hash.ts";
 import { hashOf } from "../../../src/opstack/blockHash.ts";
 import * as Entry from "../../../src/opstack/chain/entry.ts";
+import { split } from "../../../src/opstack/chain/parts.ts";
 import * as Settings from "../../../src/opstack/chain/settings.ts";
-import { pack, parsePayload, type Payload } from "../../../src/opstack/payload.ts";
+import { pack, packBinary, parsePayload, type Payload } from "../../../src/opstack/payload.ts";
 import { CHAIN, keyOf, settingsEntry, settingsOf } from "../chain/namespace.ts";
 import { recordedBlocks } from "../recordedBlocks.ts";
 
@@ -42,7 +43,7 @@ const CHECKER = keyOf(1);
 
 /** The settings entry of a chain with a single checker, and the block entries that this checker submits. */
 export function settings(serial: number, continueFrom?: Entry.BlockId) {
-  const given = settingsOf([CHECKER], { serial, signatures: 1, ...(continueFrom && { continueFrom }) });
+  const given = settingsOf([CHECKER], { serial, signatures: 1, hasParts: true, ...(continueFrom && { continueFrom }) });
   const hash = Settings.hashOf(given);
   const entryOf = (payload: Payload): Uint8Array => {
     const { number, parent, hash: block } = payload;
@@ -50,5 +51,13 @@ export function settings(serial: number, continueFrom?: Entry.BlockId) {
     const signature = CHECKER.sign(Entry.blockMessage(CHAIN, statement, 0));
     return Entry.encode({ kind: "block", ...statement, signatures: [{ checker: 0, signature }] });
   };
-  return { entry: settingsEntry(given), entryOf };
+  const partsOf = (payload: Payload, count: number): readonly Uint8Array[] => {
+    const { number, parent, hash: block } = payload;
+    const body = packBinary(payload) ?? new Uint8Array(0);
+    const layout = Entry.layoutOf(body, Math.ceil(body.length / count), 1n);
+    const statement = { number, parent, hash: block, settings: hash, body, layout };
+    const signatures = [{ checker: 0, signature: CHECKER.sign(Entry.blockMessage(CHAIN, statement, 0)) }];
+    return split({ kind: "block", ...statement, signatures }, layout).map(Entry.encode);
+  };
+  return { entry: settingsEntry(given), entryOf, partsOf };
 }

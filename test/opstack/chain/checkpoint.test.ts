@@ -45,6 +45,16 @@ describe("reader checkpoints", () => {
     expect(again.checkpoints.newestNotAbove(98n)).toBeUndefined();
   });
 
+  it("PART-4: are never taken between two parts of a block", async () => {
+    const { checkpoints } = await Checkpoints.open(file, CHAIN);
+    const assemblies = new Map([[0, { round: 1n, id: GENESIS.hash, pieces: new Map([[0, Uint8Array.of(1)]]) }]]);
+    await checkpoints.take({ state: { ...stateAt(99n), assemblies }, outcome: undefined, header: at(1_099) });
+    await follow(checkpoints, 100, 102);
+    const { checkpoints: again } = await Checkpoints.open(file, CHAIN);
+    expect(again.newestNotAbove(99n)).toBeUndefined();
+    expect(again.newestNotAbove(102n)).toMatchObject({ height: 1_101n, state: stateAt(100n) });
+  });
+
   it("replace whatever is in the way, and create their folder", async () => {
     for (const name of [file, `${file}.new`]) await mkdir(join(name, "a folder"), { recursive: true });
     for (const path of [file, join(`${file}-missing`, "checkpoints")]) {

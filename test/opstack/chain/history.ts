@@ -17,6 +17,7 @@ import {
   CHAIN,
   GENESIS,
   keyOf,
+  partEntries,
   settingsEntry,
   settingsOf,
   type Key,
@@ -130,8 +131,10 @@ export class History {
     switch (kind) {
       case "confirm":
         this.#nowMs += BLOCK_MS;
-        this.#build(a, c);
-        this.#include(this.#pending.length - 1);
+        // Usually all of the block's entries are included, and sometimes all but one.
+        for (let left = this.#build(a, c) - (b % 8 === 0 ? 1 : 0); left > 0; left--) {
+          this.#include(this.#pending.length - 1);
+        }
         this.#readAll();
         break;
       case "build":
@@ -218,8 +221,8 @@ export class History {
     this.states.push(this.#whole.state);
   }
 
-  /** CHAIN-2, CHAIN-6: a checker offers a block on its head, and the checkers with the same view sign it. */
-  #build(which: number, label: number): void {
+  /** CHAIN-2, CHAIN-6: a checker offers a block on its head, and the checkers with the same view sign it. Returns the number of entries. */
+  #build(which: number, label: number): number {
     const index =
       pick(
         this.#published.slice(-2).flatMap(({ keys }) => keys),
@@ -227,10 +230,10 @@ export class History {
       ) ?? 0;
     const builder = this.#sidecars[index];
     const { head, settings } = builder?.state ?? {};
-    if (builder === undefined || head === undefined || settings === undefined) return;
+    if (builder === undefined || head === undefined || settings === undefined) return 0;
     if (!builder.maySign()) {
       this.#submit(Entry.repeated(settings.entry, this.#random));
-      return;
+      return 1;
     }
     const { signatures } = settings.settings;
     const keys = this.#published.find(({ hash }) => hash === settings.hash)?.keys ?? [];
@@ -239,17 +242,23 @@ export class History {
     const nextMs = (parent?.timeMs ?? 0) + BLOCK_MS;
     // One block can represent many earlier ones that no reader observed.
     const timeMs = label % 4 === 0 ? nextMs : Math.max(nextMs, builder.timeMs);
-    if (own === -1 || parent === undefined || timeMs > this.#nowMs + AHEAD_MS) return;
+    if (own === -1 || parent === undefined || timeMs > this.#nowMs + AHEAD_MS) return 0;
     const others = keys.flatMap((key, place) => {
       const sidecar = this.#sidecars[key];
       const agrees = sidecar?.state.head.hash === head.hash && sidecar.state.settings?.hash === settings.hash;
       return place !== own && agrees && sidecar.maySign() ? [place] : [];
     });
     const places = [own, ...others].slice(0, signatures);
-    if (places.length < signatures) return;
+    if (places.length < signatures) return 0;
     const block = blockId(head.number + 1n, `on ${head.hash} ${String(label % 3)} ${String(timeMs)}`);
     this.#built.set(block.hash, { ...block, parent: head, timeMs });
-    this.#submit(blockEntry(head, block, signersOf(keys), { settings: settings.hash, places }));
+    const options = { settings: settings.hash, places, count: label % 5, round: BigInt(which % 3) };
+    const entries =
+      options.count === 0
+        ? [blockEntry(head, block, signersOf(keys), options)]
+        : partEntries(head, block, signersOf(keys), options);
+    for (const entry of entries) this.#submit(entry);
+    return entries.length;
   }
 
   /** Replays an existing entry, either corrupted or with only its unsigned fields changed. */
@@ -278,7 +287,7 @@ export class History {
   }
 
   #publish(keys: readonly number[], changes: SettingsChanges): void {
-    const settings = settingsOf(signersOf(keys), changes);
+    const settings = settingsOf(signersOf(keys), { ...changes, hasParts: true });
     this.#published.push({ settings, hash: Settings.hashOf(settings), keys });
     this.#submit(settingsEntry(settings));
   }
@@ -294,7 +303,9 @@ export class History {
     if (places.length < signatures) return;
     const other = blockId(base.number + 1n, `stolen ${base.hash} ${String(label % 2)}`);
     const [parent, next] = label % 3 === 0 ? [base.parent, base] : [base, other];
-    this.#submit(blockEntry(parent, next, signersOf(target.keys), { settings: target.hash, places }));
+    const options = { settings: target.hash, places, count: 2, round: 9n };
+    for (const part of partEntries(parent, next, signersOf(target.keys), options)) this.#submit(part);
+    this.#submit(blockEntry(parent, next, signersOf(target.keys), options));
     // Replay the settings as well, in case a reader accepts them.
     const entry = Entry.decode(settingsEntry(target.settings));
     if (entry?.kind === "settings") this.#submit(Entry.repeated(entry, this.#random));

@@ -51,19 +51,27 @@ describe("a survey of a namespace", () => {
     );
     expect(found.settings?.settings).toEqual(first);
     expect(found.head).toEqual(blockId(60n));
-    expect([...found.blocks.keys()][0]).toBe(51n);
+    expect([...found.blocks.keys()][0]).toBe(50n);
   });
 
   it("reads further back if the settings were not repeated", async () => {
     const found = await ask([settingsEntry(first), ...blocks], 60);
     expect(found.head).toEqual(blockId(60n));
-    expect(found.blocks.size).toBe(60);
+    expect(found.blocks.size).toBe(61);
+  });
+
+  it("is not misled by a first block that had lost, or that someone replayed", async () => {
+    const lost = blockEntry(blockId(49n), blockId(50n, "lost"), keys, { settings });
+    for (const misleading of [lost, ...blocks.slice(9, 10)]) {
+      const found = await ask([settingsEntry(first, 1), misleading, ...blocks.slice(50)], 0);
+      expect([found.head, found.blocks.get(50n)]).toEqual([blockId(60n), blockId(50n)]);
+    }
   });
 
   it("leaves out the blocks that were abandoned", async () => {
     const back = settingsOf(keys, { serial: 2, continueFrom: blockId(3n) });
     const found = await ask([settingsEntry(first), ...blocks.slice(0, 6), settingsEntry(back)], 7);
-    expect([...found.blocks.keys()]).toEqual([1n, 2n, 3n]);
+    expect([...found.blocks.keys()]).toEqual([0n, 1n, 2n, 3n]);
   });
 
   it("finds the block named in the settings if the chain has no blocks yet", async () => {

@@ -1,5 +1,4 @@
 import { localClusterConfig } from "../../../localnet/localCluster.ts";
-import { toHex } from "../../../src/base/codec/hex.ts";
 import { keccakHash } from "../../../src/base/crypto/hash.ts";
 import type { Clock } from "../../../src/base/runtime/clock.ts";
 import { Notifier } from "../../../src/base/runtime/notifier.ts";
@@ -7,9 +6,11 @@ import * as Genesis from "../../../src/protocol/Genesis.ts";
 import type { Header } from "../../../src/protocol/Header.ts";
 import * as HeaderModule from "../../../src/protocol/Header.ts";
 import { Height, type NamespaceId } from "../../../src/protocol/scalars.ts";
+import { LEASED_OVERHEAD_BYTES } from "../../../src/protocol/Transaction.ts";
 import type { FollowNamespaceOptions } from "../../../src/sdk/blocks/follow.ts";
 import type { NamespaceContent } from "../../../src/sdk/blocks/verifiedBlock.ts";
 import type { CallOptions } from "../../../src/sdk/deadline.ts";
+import { ProblemError } from "../../../src/sdk/errors.ts";
 import type { Submission } from "../../../src/sdk/transactions/submit.ts";
 import type { Scheduler } from "../../simulation/virtualTime.ts";
 
@@ -18,6 +19,7 @@ export interface LedgerClient {
   submit(namespace: NamespaceId, data: Uint8Array, options?: CallOptions): Promise<Submission>;
   follow(namespace: NamespaceId, options?: FollowNamespaceOptions): AsyncGenerator<NamespaceContent, void, undefined>;
   heightAt(timestampMs: bigint): Promise<Height>;
+  status(): Promise<{ readonly limits: { readonly transactionBytesMax: number } }>;
 }
 
 interface Block {
@@ -26,6 +28,7 @@ interface Block {
 }
 
 const BLOCK_MS = 100;
+const TRANSACTION_BYTES_MAX = 128 * 1024;
 
 /**
  * A Crema namespace in virtual time, with a total order, deduplication and instant finality. Each client has its own connection,
@@ -41,6 +44,8 @@ export class Ledger {
   readonly #genesis: Header;
   #waiting: Uint8Array[] = [];
   isDown = false;
+  /** The limit that endpoints report. */
+  statedBytesMax = TRANSACTION_BYTES_MAX;
   /** The first height whose payload has not been pruned. */
   oldest = 0;
   /** Selects and orders the pending transactions for the leader's block. The rest stay pending. */
@@ -65,7 +70,7 @@ export class Ledger {
         timestamp: BigInt(this.#originMs + Math.floor(this.#scheduler.nowMs)),
       };
       this.blocks.push({ header, data });
-      for (const each of data) this.#final.add(toHex(each));
+      for (const each of data) this.#final.add(keccakHash(each));
       this.#changed.notify();
     }
     this.#scheduler.after(BLOCK_MS, () => {
@@ -74,7 +79,7 @@ export class Ledger {
   }
 
   write(data: Uint8Array): void {
-    const key = toHex(data);
+    const key = keccakHash(data);
     if (this.#known.has(key)) return;
     this.#known.add(key);
     this.#waiting.push(data);
@@ -94,8 +99,19 @@ export class Ledger {
       submit: async (namespace, data, { signal = new AbortController().signal } = {}) => {
         await travel();
         signal.throwIfAborted();
+        if (data.length + LEASED_OVERHEAD_BYTES > TRANSACTION_BYTES_MAX) {
+          const problem = {
+            type: "",
+            title: "",
+            status: 413,
+            code: "transaction-too-large",
+            detail: "",
+            values: {},
+          } as const;
+          throw new ProblemError("http://node", problem, { maximum: TRANSACTION_BYTES_MAX }, undefined);
+        }
         this.write(data);
-        const key = toHex(data);
+        const key = keccakHash(data);
         const isFinal = (): boolean => this.#final.has(key);
         while (!isFinal()) {
           signal.throwIfAborted();
@@ -103,6 +119,10 @@ export class Ledger {
         }
         await travel();
         return { namespace, hash: keccakHash(data) } as Submission;
+      },
+      status: async () => {
+        await travel();
+        return { limits: { transactionBytesMax: this.statedBytesMax } };
       },
       follow: (namespace, options = {}) => this.#follow(namespace, options, travel),
       heightAt: async (timestampMs) => {

@@ -46,7 +46,7 @@ export interface OpNodeOptions {
   /** `--conductor.rpc-timeout`. */
   readonly conductorTimeoutMs: number;
   /** Transactions for the next block. */
-  readonly pool: () => readonly Hex[];
+  readonly pool: (number: bigint) => readonly Hex[];
   /** Commits a block to the conductor. Rejects unless the block is confirmed. */
   readonly commit: (payload: Payload) => Promise<void>;
   readonly mayStart: () => boolean;
@@ -76,6 +76,8 @@ export class OpNodeDouble implements OpNode {
   #sealed: Hash | undefined;
   /** Makes the sequencer stall without reporting an error. */
   isSilent = false;
+  /** Builds a new block after a failed commit, instead of offering the same one again. */
+  rebuildsAfterFailure = false;
 
   constructor(options: OpNodeOptions) {
     this.#options = options;
@@ -176,7 +178,9 @@ export class OpNodeDouble implements OpNode {
       const timestamp = parent.timestamp + BigInt(blockTimeMs / 1_000);
       await sleep(clock, Math.max(10, Number(timestamp) * 1_000 - SEALING_MS - clock.wallMs()));
       if (!this.#isActive || this.isSilent || this.#head !== parent) continue;
-      const payload = spoil(payloadOf(parent.number + 1n, parent.hash, { transactions: pool(), timestamp }));
+      const payload = spoil(
+        payloadOf(parent.number + 1n, parent.hash, { transactions: pool(parent.number + 1n), timestamp }),
+      );
       const isWanted = (): boolean => this.#isActive && this.#head.number < payload.number;
       while (isWanted()) {
         if (await this.#commit(payload)) {
@@ -185,6 +189,7 @@ export class OpNodeDouble implements OpNode {
           break;
         }
         await sleep(clock, BACK_OFF_MS);
+        if (this.rebuildsAfterFailure) break;
       }
     }
   }

@@ -1,11 +1,13 @@
 import { expect, test } from "vitest";
 
+import { ENTRIES_2 } from "../../../src/opstack/chain/switches.ts";
 import { campaignSize } from "../../support/campaignSize.ts";
 import { payloadOf } from "./opNode.ts";
 import { randomOf, World } from "./world.ts";
 
 function chainOf(...names: readonly string[]): World {
   const world = new World();
+  world.forks = { [ENTRIES_2]: 0 };
   for (const name of names) world.add(name);
   world.begin();
   return world;

@@ -95,7 +95,7 @@ export class NodeSet {
       genesis: world.genesis,
       blockTimeMs: BLOCK_TIME_MS,
       conductorTimeoutMs: CONDUCTOR_TIMEOUT_MS,
-      pool: () => world.pool(),
+      pool: (number) => world.pool(number),
       commit: async (payload) => {
         const offerResult = this.halt.isActive ? undefined : await this.session?.commit(payload);
         if (offerResult?.kind !== "confirmed") throw new Error("not confirmed");
@@ -183,6 +183,10 @@ export class World {
   readonly sets: NodeSet[] = [];
   /** Blocks that only their builder's execution client accepts. */
   readonly wrong = new Set<Hash>();
+  /** A transaction that every sequencer puts in the block with this number. */
+  readonly forced = new Map<bigint, Hex>();
+  /** The default for all settings. */
+  forks: Settings.Settings["forks"] = {};
   #sent = 0;
   #serial = 0;
 
@@ -198,8 +202,9 @@ export class World {
     return set;
   }
 
-  pool(): readonly Hex[] {
-    return [transfer(this.#sent++)];
+  pool(number: bigint): readonly Hex[] {
+    const forced = this.forced.get(number);
+    return [transfer(this.#sent++), ...(forced === undefined ? [] : [forced])];
   }
 
   /** The owner publishes settings. */
@@ -209,7 +214,7 @@ export class World {
       serial: this.#serial,
       signatures: 2,
       checkers: this.sets.map(({ name, seed }) => ({ name, key: toHex(submitterOf(seed)) })),
-      forks: {},
+      forks: this.forks,
       ...changes,
     });
     const signature = signEd25519(this.owner, Entry.settingsMessage(this.chain, settings));
