@@ -7,6 +7,7 @@ import { assemblyId, type InForce } from "../chain/confirmedChain.ts";
 import * as Entry from "../chain/entry.ts";
 import { partBytesFor, split } from "../chain/parts.ts";
 import { entryFormat } from "../chain/switches.ts";
+import type { Flashblocks } from "../flashblocks/flashblocks.ts";
 import { BINARY_BYTES_MAX, pack, packBinary, type Payload } from "../payload.ts";
 import type { Checker, Seat } from "./checker.ts";
 import type { Confirmed } from "./confirmed.ts";
@@ -37,12 +38,20 @@ export type OfferResult =
   /** The block can never be confirmed. */
   | { readonly kind: "refused"; readonly reason: string };
 
+interface Times {
+  /** By the wall clock. */
+  readonly offeredMs: number;
+  /** When the other checkers were first asked, by the monotonic clock. */
+  firstAskedMs: number | undefined;
+}
+
 export interface OffersPorts extends SubmitterPorts {
   readonly confirmed: Confirmed;
   readonly judge: SigningJudge;
   readonly peers: Peers;
   readonly checker: Checker;
   readonly halt: Halt;
+  readonly flashblocks?: Pick<Flashblocks, "standBack"> | undefined;
   /** TURN-1: how long a checker waits for each checker before it. */
   readonly standbyDelayMs: number;
   readonly signal: AbortSignal;
@@ -89,7 +98,7 @@ export class Offers {
   async #pursue(payload: Payload): Promise<OfferResult> {
     const { confirmed, clock, signal } = this.#ports;
     await confirmed.until(() => confirmed.isCaughtUp, signal);
-    const offeredMs = clock.wallMs();
+    const times: Times = { offeredMs: clock.wallMs(), firstAskedMs: undefined };
     const limit = timeLimit(clock, AHEAD_MS, signal);
     await confirmed.until(() => confirmed.head.number + 1n >= payload.number, limit.signal);
     limit.end();
@@ -105,7 +114,7 @@ export class Offers {
       const ended = over.then(() => {
         attempt.abort();
       });
-      const refusal = await this.#attempt(payload, settings, offeredMs, attempt.signal);
+      const refusal = await this.#attempt(payload, settings, times, attempt.signal);
       attempt.abort();
       await ended;
       if (refusal !== undefined) return { kind: "refused", reason: refusal };
@@ -124,7 +133,7 @@ export class Offers {
   async #attempt(
     payload: Payload,
     inForce: InForce | undefined,
-    offeredMs: number,
+    times: Times,
     signal: AbortSignal,
   ): Promise<string | undefined> {
     const { checker, judge, clock, confirmed, halt } = this.#ports;
@@ -142,9 +151,12 @@ export class Offers {
     this.#measure("check", beganMs);
 
     const places = distance(own.place, confirmed.state.submitter, settings.checkers.length);
-    const dueMs = Math.max(Number(payload.timestamp) * 1_000, offeredMs) + places * this.#ports.standbyDelayMs;
+    const dueMs = Math.max(Number(payload.timestamp) * 1_000, times.offeredMs) + places * this.#ports.standbyDelayMs;
     // The checker whose turn it is submits at once, because op-node seals a block slightly before its time.
-    if (places > 0) await sleep(clock, Math.max(0, dueMs - clock.wallMs()), signal);
+    if (places > 0) {
+      await sleep(clock, Math.max(0, dueMs - clock.wallMs()), signal);
+      await this.#ports.flashblocks?.standBack(payload, dueMs, signal);
+    }
     if (isAborted(signal)) return undefined;
 
     const statement = await this.#statementOf(payload, hash, own, signal).catch((error: unknown) =>
@@ -154,13 +166,13 @@ export class Offers {
     const isSplit = (statement.layout?.digests.length ?? 1) > 1;
     if (places > 0) await waitForRivals(this.#ports, { place: own.place, isSplit }, signal);
     if (isAborted(signal)) return undefined;
-    if (!isSplit) return this.#publish(statement, own, offeredMs, signal);
+    if (!isSplit) return this.#publish(statement, own, times, signal);
     // PART-5: op-node builds another block when it tires of waiting. If that replaced the first, neither might ever be complete.
     while (this.#isSplitting && !isAborted(signal)) await sleep(clock, RETRY_MS, signal);
     if (isAborted(signal)) return undefined;
     this.#isSplitting = true;
     try {
-      return await this.#publish(statement, own, offeredMs, signal);
+      return await this.#publish(statement, own, times, signal);
     } finally {
       this.#isSplitting = false;
     }
@@ -198,18 +210,19 @@ export class Offers {
   async #publish(
     statement: Entry.BlockStatement,
     { place, settings }: Seat,
-    offeredMs: number,
+    times: Times,
     signal: AbortSignal,
   ): Promise<string | undefined> {
     const { chain, checker, peers, clock, confirmed } = this.#ports;
     const askedMs = clock.monotonicMs();
+    const firstAskedMs = (times.firstAskedMs ??= askedMs);
     const signature = checker.sign(Entry.blockMessage(chain, statement, place));
     const request = { kind: "block" as const, ...statement, signatures: [{ checker: place, signature }] };
     const others = await peers.collect(chain, settings, request, settings.signatures - 1, signal);
     if (isAborted(signal)) return undefined;
     if (others === undefined) {
       await this.#pause(signal, "too few checkers have signed it");
-      const isHopeless = clock.wallMs() - offeredMs > REFUSED_MS;
+      const isHopeless = clock.monotonicMs() - firstAskedMs > REFUSED_MS;
       return isHopeless && !isAborted(signal) ? "the other checkers did not sign it" : undefined;
     }
     this.#measure("signatures", askedMs);
