@@ -31,8 +31,8 @@ export class RpcRefusedError extends Error {
   readonly reason: string;
   readonly data: unknown;
 
-  constructor(method: string, code: number, reason: string, data: unknown) {
-    super(`${method}: ${reason} (${String(code)})`);
+  constructor(method: string, code: number, reason: string, data: unknown, detail?: string) {
+    super(`${method}: ${reason}${detail === undefined ? "" : `: ${detail}`} (${String(code)})`);
     this.method = method;
     this.code = code;
     this.reason = reason;
@@ -88,6 +88,8 @@ export function createRpc(options: RpcOptions): RpcClient {
 const errorSchema = z.object({ error: z.object({ code: z.number(), message: z.string() }) });
 /** Some nodes send these with an HTTP error status. A proxy's own error may be JSON too, but has another shape. */
 const nodeResponseSchema = z.union([errorSchema, z.array(z.object({ id: z.int() })).min(1)]);
+/** The Engine API has fixed messages, such as "Server error". geth and reth put the cause here. */
+const detailSchema = z.object({ err: z.string().min(1) }).transform(({ err }) => err);
 
 class HttpRpcClient implements RpcClient {
   readonly #url: string;
@@ -132,7 +134,9 @@ class HttpRpcClient implements RpcClient {
     if (answer !== undefined && "result" in answer) return answer.result;
     if (answer?.error.code === undefined) throw this.#unavailable(method, "the response is not JSON-RPC");
     const { code, message, data } = answer.error;
-    throw new RpcRefusedError(method, code, message.slice(0, REASON_LENGTH_MAX), data);
+    const detail = detailSchema.safeParse(data).data;
+    const shown = detail && withoutSecrets(detail, this.#url).slice(0, REASON_LENGTH_MAX);
+    throw new RpcRefusedError(method, code, message.slice(0, REASON_LENGTH_MAX), data, shown);
   }
 
   #unavailable(method: string, reason: string): RpcUnavailableError {

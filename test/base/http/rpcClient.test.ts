@@ -42,6 +42,7 @@ describe("JSON-RPC client", () => {
     const refusal = await fails(createRpc({ url }).call("engine_forkchoiceUpdatedV3", []));
     expect(refusal).toBeInstanceOf(RpcRefusedError);
     expect(refusal).toMatchObject({ code: error.code, reason: error.message, data: error.data });
+    expect(String(refusal)).toContain("Invalid payload attributes: failed to force-include tx (-38003)");
   });
 
   it("tells a proxy's error in JSON from a node's", async () => {
