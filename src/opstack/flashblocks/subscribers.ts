@@ -73,9 +73,12 @@ export class Subscribers {
     const subscriber = { socket, address, unsentMessages: 0, unsentBytes: 0 };
     let hasResponded = true;
     const cancel = every(this.#ports.clock, PING_MS, () => {
-      if (hasResponded) socket.ping();
-      else this.#drop(subscriber, "silent");
+      if (!hasResponded) {
+        this.#drop(subscriber, "silent");
+        return;
+      }
       hasResponded = false;
+      socket.ping();
     });
     socket.on("pong", () => {
       hasResponded = true;
