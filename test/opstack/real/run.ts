@@ -1,3 +1,5 @@
+import { join } from "node:path";
+
 import type { Layout } from "../../../localnet/layout.ts";
 import { scheduleOf } from "../../../localnet/opStack/forks.ts";
 import type { Software } from "../../../localnet/opStack/software.ts";
@@ -152,7 +154,8 @@ async function conclude(
     for (const scenario of scenarios) {
       const result = results.find(({ name }) => name === scenario.name);
       if (result === undefined) {
-        fail(stage, tally, `${scenario.name}: it has no result`);
+        // After a failure, the remaining scenarios may not have run.
+        if (tally.failures.length === 0) fail(stage, tally, `${scenario.name}: it never called \`during\``);
         continue;
       }
       stage.say(
@@ -182,6 +185,9 @@ function manyKills(count: number): Scenario {
     name: "kills",
     what: `kill -9 to the active sequencer, ${String(count)} times`,
     run: async (stage, during) => {
+      // Without a checkpoint, each start would read the last 20 minutes of the namespace again.
+      for (const set of stage.chain.sets)
+        set.links.sidecar = { dataDir: join(stage.layout.dataDir, set.name, "sidecar") };
       await during(async () => {
         for (let done = 1; done <= count; done++) {
           const fromMs = performance.now();

@@ -8,7 +8,8 @@ import { NamespaceId } from "../../../src/protocol/scalars.ts";
 import { until } from "../../support/until.ts";
 import { createCable } from "./cable.ts";
 import { deposit } from "./deposits.ts";
-import { startEngine, type Lie } from "./engine.ts";
+import { startEngine } from "./engine.ts";
+import { liarOf } from "./liar.ts";
 import { buildsWrongBlocks, forgesDeposit, hurries, refusesBlocks } from "./lies.ts";
 import { asOwner } from "./owner.ts";
 import { FORK_GAP_MS_MAX, GAP_MS_MAX, LARGE_THROTTLE, type Scenario } from "./scenario.ts";
@@ -38,30 +39,9 @@ export const FIRST_START: Scenario = {
   run: (stage, during) => during(() => blocks(stage, 15)),
 };
 
-/** Gives a set a lying execution client while `during` runs. */
-async function withLie(
-  stage: Stage,
-  set: ChainSet,
-  lie: Lie,
-  isInCharge: boolean,
-  act: (during: () => void) => Promise<void>,
-): Promise<void> {
-  let isOn = false;
-  const engine = await startEngine(set.engineUrl, {
-    hears: (method, params) => (isOn ? (lie.hears?.(method, params) ?? params) : params),
-    says: (method, params, truth, ask) =>
-      isOn && lie.says !== undefined ? lie.says(method, params, truth, ask) : Promise.resolve(truth),
-  });
-  await relink(set, engine.url);
-  await settled(stage);
-  if (isInCharge) await putInCharge(stage, set);
-  await act(() => {
-    isOn = true;
-  });
-  isOn = false;
-  await relink(set, set.engineUrl);
-  await engine.close();
-  await settled(stage);
+/** Shows that a lie had an effect. */
+function expectReplaced(stage: Stage, liar: ChainSet): void {
+  if (stage.active() === liar) throw new Error(`${liar.name} still has the turn`);
 }
 
 /** Gets blocks confirmed that L1 will contradict, by leaving only checkers that do not object. */
@@ -126,36 +106,46 @@ export const FAULT_SCENARIOS: readonly Scenario[] = [
     },
   },
   {
-    name: "refused-block",
-    what: "the active sequencer builds blocks that only its own execution client accepts",
-    run: async (stage, during) => {
-      await withLie(stage, stage.standby(), buildsWrongBlocks(), true, (lie) =>
-        during(async () => {
-          lie();
-          await blocks(stage, 10);
-        }),
-      );
-    },
-  },
-  {
     name: "forged-deposit",
     what: "the active sequencer gives an accomplice a million ether; a real deposit arrives meanwhile",
     run: async (stage, during) => {
-      const [set, accomplice, depositor] = [stage.standby(), Wallet.createRandom(), Wallet.createRandom()];
+      const [accomplice, depositor] = [Wallet.createRandom(), Wallet.createRandom()];
       // A dishonest sequencer's own checker does not object.
-      set.links.sidecar = { l1Check: "warn" };
-      await withLie(stage, set, forgesDeposit(accomplice.address, parseEther("1000000")), true, (lie) =>
+      const liar = await liarOf(stage, { l1Check: "warn" });
+      await putInCharge(stage, liar.set);
+      await liar.tell(forgesDeposit(accomplice.address, parseEther("1000000")), () =>
         during(async () => {
-          lie();
           await deposit(stage.l1, depositor.address, parseEther("1"));
-          await until("the deposit arrives", async () => (await balanceOf(set, depositor.address)) > 0n);
+          await until("the deposit arrives", async () => (await balanceOf(stage.follower, depositor.address)) > 0n);
         }),
       );
-      set.links.sidecar = {};
-      await restartSidecar(set);
+      expectReplaced(stage, liar.set);
+      await liarOf(stage);
       for (const reader of stage.chain.sets) {
         if ((await balanceOf(reader, accomplice.address)) > 0n) throw new Error("the forged deposit was confirmed");
       }
+    },
+  },
+  {
+    name: "refused-block",
+    what: "the active sequencer builds blocks that only its own execution client accepts",
+    run: async (stage, during) => {
+      const liar = await liarOf(stage);
+      await putInCharge(stage, liar.set);
+      await liar.tell(buildsWrongBlocks(), () => during(() => blocks(stage, 10)));
+      expectReplaced(stage, liar.set);
+      await settled(stage);
+    },
+  },
+  {
+    name: "fast-clock",
+    what: "the active sequencer offers its blocks long before they are due",
+    run: async (stage, during) => {
+      const liar = await liarOf(stage);
+      await putInCharge(stage, liar.set);
+      await liar.tell(hurries(liar.set.sidecarUrl), () => during(() => blocks(stage, 15)));
+      const early = (stage.reader.newest()?.timestamp ?? 0) - Date.now() / 1_000;
+      if (early > 2) throw new Error(`the chain's time is ${String(early)} s ahead`);
       await settled(stage);
     },
   },
@@ -163,27 +153,12 @@ export const FAULT_SCENARIOS: readonly Scenario[] = [
     name: "faulty-client",
     what: "an execution client rejects valid blocks",
     run: async (stage, during) => {
-      await withLie(stage, stage.standby(), refusesBlocks(), false, (lie) =>
-        during(async () => {
-          lie();
-          await blocks(stage, 10);
-        }),
-      );
-    },
-  },
-  {
-    name: "fast-clock",
-    what: "the active sequencer offers its blocks long before they are due",
-    run: async (stage, during) => {
-      const set = stage.standby();
-      await withLie(stage, set, hurries(set.sidecarUrl), true, (lie) =>
-        during(async () => {
-          lie();
-          await blocks(stage, 15);
-          const early = (stage.reader.newest()?.timestamp ?? 0) - Date.now() / 1_000;
-          if (early > 2) throw new Error(`the chain's time is ${String(early)} s ahead`);
-        }),
-      );
+      const liar = await liarOf(stage);
+      if (stage.active() === liar.set) await putInCharge(stage, stage.standby());
+      await liar.tell(refusesBlocks(), () => during(() => blocks(stage, 10)));
+      // Its sidecar has halted, and only a restart ends that.
+      await relink(liar.set, liar.set.engineUrl);
+      await settled(stage);
     },
   },
   {
@@ -296,6 +271,7 @@ export const FAULT_SCENARIOS: readonly Scenario[] = [
     run: async (stage, during) => {
       await during(async () => {
         await stage.l1.rpc.call("anvil_reorg", [4, []]);
+        // By then, the new L1 blocks are origins.
         await blocks(stage, 20);
       });
       await settled(stage);
@@ -314,12 +290,12 @@ export const FAULT_SCENARIOS: readonly Scenario[] = [
         else if ("apiUrl" in address) await cable.lay(address.apiUrl);
         else if ("links" in address) await cable.lay(address.links.peers);
       }
+      stage.atEnd(() => cable.close());
       const own = set.links.peers;
       await cable.lay(own);
       set.links.through = cable.to;
       set.links.peers = cable.to(own);
-      await relink(set, set.engineUrl);
-      for (const other of others) await restartSidecar(other);
+      await Promise.all([relink(set, set.engineUrl), ...others.map(restartSidecar)]);
       await settled(stage);
       await putInCharge(stage, set);
       await during(async () => {

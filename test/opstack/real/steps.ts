@@ -50,10 +50,14 @@ export async function settled(stage: Stage): Promise<void> {
 /** Makes a sequencer the last submitter, so that it has the next turn. */
 export async function putInCharge(stage: Stage, set: ChainSet): Promise<void> {
   if (stage.active() === set) return;
-  const other = stage.active();
-  await other.sidecar?.kill();
-  await until(`${set.name} builds`, () => stage.active() === set);
-  await other.sidecar?.start();
+  // Freezing is much faster than a restart.
+  const other = stage.active().services.node.process();
+  other?.signal("SIGSTOP");
+  try {
+    await until(`${set.name} builds`, () => stage.active() === set);
+  } finally {
+    other?.signal("SIGCONT");
+  }
   await settled(stage);
 }
 

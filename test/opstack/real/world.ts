@@ -49,6 +49,8 @@ export interface Stage extends World {
   readonly spare: Wallet;
   /** Users send to these sets. */
   targets: readonly ChainSet[];
+  /** Has `end` close something else too. */
+  atEnd(close: () => Promise<void>): void;
   /** Stops the chain, and every process that was started with this stage's `processes`. */
   end(): Promise<void>;
 }
@@ -110,6 +112,7 @@ export async function openStage(world: World, chainId: number, changes: Partial<
   const sequencers = chain.sets.filter(({ isSequencer }) => isSequencer);
   const follower = chain.sets.find(({ isSequencer }) => !isSequencer) ?? chain.sets.at(-1)!;
   const control = new AbortController();
+  const closings: (() => Promise<void>)[] = [];
   let submitter = 0;
 
   async function watch(): Promise<void> {
@@ -134,11 +137,15 @@ export async function openStage(world: World, chainId: number, changes: Partial<
     reader: openReader(follower, (block) => {
       traffic.take(block);
     }),
+    atEnd: (close) => {
+      closings.push(close);
+    },
     end: async () => {
       control.abort();
       await Promise.all([watching, traffic.stop()]);
       parts.reader.close();
       await Promise.all(started.filter(({ exit }) => exit() === undefined).map((managed) => managed.kill()));
+      await Promise.all(closings.map((close) => close()));
     },
   };
   const traffic = startTraffic({
