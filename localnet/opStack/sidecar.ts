@@ -9,6 +9,7 @@ import { programFile } from "../../src/base/program/installation.ts";
 import { systemRandom } from "../../src/base/runtime/random.ts";
 import * as Entry from "../../src/opstack/chain/entry.ts";
 import * as Settings from "../../src/opstack/chain/settings.ts";
+import { ENTRIES_2 } from "../../src/opstack/chain/switches.ts";
 import { NamespaceId } from "../../src/protocol/scalars.ts";
 import type { Client } from "../../src/sdk/client.ts";
 import { submitterOf } from "../../src/sdk/transactions/lease.ts";
@@ -119,7 +120,7 @@ export function firstSettings(
     serial: 1,
     signatures: Math.min(SIGNATURES, checkers.size),
     checkers: [...checkers].map(([name, { publicKey }]) => ({ name, key: toHex(publicKey) })),
-    forks: spec.forks,
+    forks: { ...spec.forks, [ENTRIES_2]: 0 },
     continueFrom: { number: 0, hash: toHash(genesisHash) },
     ...changes,
   });

@@ -3,7 +3,7 @@ import type { Scenario } from "./scenario.ts";
 import { killActive, putInCharge, restartNode, safeHeadOf, sendData, settled } from "./steps.ts";
 import type { Stage } from "./world.ts";
 
-/** op-batcher's default limit on the compressed bytes of a block. */
+/** op-batcher's default limit on a block. It counts an estimate of the compressed size, which is 86% for random data. */
 const THROTTLE_BYTES = 130_000;
 
 /** The chain's own limits allow ten times as much, so only `miner_setMaxDASize` can keep these transactions apart. */
@@ -15,8 +15,8 @@ export const THROTTLE: Scenario = {
     for (const set of [stage.active(), stage.standby()]) {
       await putInCharge(stage, set);
       await during(async () => {
-        const sizes = await sendData(stage, stage.spare, 3, 50_000);
-        stage.say(`${set.name} spread 150 kB over blocks of ${sizes.join(" and ")} bytes`);
+        const sizes = await sendData(stage, stage.spare, 3, 80_000);
+        stage.say(`${set.name} spread 240 kB over blocks of ${sizes.join(" and ")} bytes`);
         if (Math.max(...sizes) > THROTTLE_BYTES) throw new Error(`the throttle has not reached ${set.name}`);
         if (stage.active() !== set) throw new Error(`${set.name} lost its turn, so its throttle was not tested`);
       });
