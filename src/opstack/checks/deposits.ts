@@ -1,11 +1,14 @@
-import { encodeRlp, toBeArray } from "ethers";
+import { decodeRlp, encodeRlp, toBeArray } from "ethers";
 
-import { concatBytes, fromHex, toHex, type Hex } from "../../base/codec/hex.ts";
+import { concatBytes, fromHex, isHex, toHex, type Hex } from "../../base/codec/hex.ts";
 import { Writer } from "../../base/codec/writer.ts";
 import { hashBytes, keccak256, keccakHash, type Hash } from "../../base/crypto/hash.ts";
 
 /** The type byte of a deposit: an unsigned transaction that comes from L1 or from the chain itself. */
 export const DEPOSIT_TYPE = "0x7e";
+
+/** Since Lagoon, the execution client may end a block with such a transaction, which refunds gas. It is posted in the batch. */
+export const POST_EXECUTION_TYPE = "0x7d";
 
 export const TRANSACTION_DEPOSITED = keccakHash(
   new TextEncoder().encode("TransactionDeposited(address,address,uint256,bytes)"),
@@ -54,9 +57,25 @@ function word(value: bigint): Uint8Array {
   return new Writer().fixed(new Uint8Array(24), 24).u64(value).finish();
 }
 
+/** The source hash and call data of a deposit. Undefined if it is malformed. */
+export function callIn(deposit: Hex): { readonly source: string; readonly data: Hex } | undefined {
+  if (!deposit.startsWith(DEPOSIT_TYPE)) return undefined;
+  try {
+    const fields = decodeRlp(`0x${deposit.slice(DEPOSIT_TYPE.length)}`);
+    const [source, data] = Array.isArray(fields) ? [fields[0], fields[7]] : [];
+    return typeof source === "string" && typeof data === "string" && isHex(data) ? { source, data } : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+export function attributesSource(l1Block: Hash, sequenceNumber: bigint): Hash {
+  return sourceHash(ATTRIBUTES_DOMAIN, l1Block, sequenceNumber);
+}
+
 /** Encodes the L1 attributes deposit, which is the first transaction of every block. */
 export function attributesDeposit(l1Block: Hash, sequenceNumber: bigint, data: Uint8Array): Hex {
-  const source = sourceHash(ATTRIBUTES_DOMAIN, l1Block, sequenceNumber);
+  const source = attributesSource(l1Block, sequenceNumber);
   const [from, to] = [L1_ATTRIBUTES_DEPOSITOR, L1_BLOCK_CONTRACT];
   return encode({ source, from, to, mint: 0n, value: 0n, gas: L1_ATTRIBUTES_GAS, data });
 }

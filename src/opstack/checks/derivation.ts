@@ -1,14 +1,13 @@
 import { fromHex, type Hex } from "../../base/codec/hex.ts";
-import { keccakHash, ZERO_HASH } from "../../base/crypto/hash.ts";
+import { ZERO_HASH } from "../../base/crypto/hash.ts";
 import type { Payload } from "../payload.ts";
-import { invalid, unknown, type Verdict } from "./blockCheck.ts";
-import { attributesDeposit, DEPOSIT_TYPE } from "./deposits.ts";
+import { invalid, type Invalid } from "./blockCheck.ts";
+import { attributesDeposit, DEPOSIT_TYPE, POST_EXECUTION_TYPE } from "./deposits.ts";
 import type { L2Block } from "./executionClient.ts";
-import { extraDataOf } from "./extraData.ts";
-import { encodeAttributes } from "./l1Attributes.ts";
+import type { ReadAttributes } from "./l1Attributes.ts";
 import type { L1Block, L1Events } from "./l1Blocks.ts";
-import { forksThatBegin, type RollupConfig } from "./rollupConfig.ts";
-import { UPGRADES } from "./upgrades.ts";
+import { ambiguousField, newFieldsOf } from "./payloadFields.ts";
+import { activeUnknownForks, type RollupConfig } from "./rollupConfig.ts";
 
 /** Everything that a block is derived from, except the user transactions. */
 export interface Sources {
@@ -22,21 +21,15 @@ export interface Sources {
 
 export const SEQUENCER_FEE_VAULT = "0x4200000000000000000000000000000000000011";
 
-/**
- * The allowed payload fields. Any other field is rejected, because clients match names case-insensitively, so `Transactions`
- * could override the `transactions` that were checked.
- */
-const FIELDS: ReadonlySet<string> = new Set([
-  ...["parentHash", "feeRecipient", "stateRoot", "receiptsRoot", "logsBloom", "prevRandao", "blockNumber", "gasLimit"],
-  ...["gasUsed", "timestamp", "extraData", "baseFeePerGas", "blockHash", "transactions", "withdrawals", "blobGasUsed"],
-  ...["excessBlobGas", "withdrawalsRoot", "parentBeaconBlockRoot", "executionPayload"],
-]);
-
 /** Checks that need no other data. */
-export function checkForm({ fields }: Payload): Verdict | undefined {
-  const { transactions, feeRecipient, withdrawals } = fields.executionPayload;
-  const strange = [...Object.keys(fields), ...Object.keys(fields.executionPayload)].find((name) => !FIELDS.has(name));
+export function checkForm(rollup: RollupConfig, payload: Payload): Invalid | undefined {
+  const { transactions, feeRecipient, withdrawals } = payload.fields.executionPayload;
+  const areRulesKnown = activeUnknownForks(rollup, payload.timestamp).length === 0;
+  const strange = areRulesKnown ? newFieldsOf(payload)[0] : ambiguousField(payload);
   if (strange !== undefined) return invalid("DERIVE-6", `unknown payload field ${strange.slice(0, 40)}`);
+  if (areRulesKnown && transactions.some((transaction) => transaction.startsWith(POST_EXECUTION_TYPE))) {
+    return invalid("DERIVE-4", "a post-execution transaction is not allowed before Lagoon");
+  }
   if (feeRecipient !== SEQUENCER_FEE_VAULT)
     return invalid("DERIVE-6", `unexpected fee recipient ${feeRecipient.slice(0, 42)}`);
   if (!Array.isArray(withdrawals) || withdrawals.length > 0)
@@ -50,69 +43,26 @@ export function isDeposit(transaction: Hex): boolean {
   return transaction.startsWith(DEPOSIT_TYPE);
 }
 
-/** Compares a payload with the result of deriving it from the same sources. */
-export function compare(rollup: RollupConfig, payload: Payload, sources: Sources): Verdict | undefined {
-  return compareL1(rollup, payload, sources) ?? compareHeader(rollup, payload, sources);
+/** Whether a user has signed the transaction, as opposed to derivation or the execution client having added it. */
+export function isUserTransaction(transaction: Hex): boolean {
+  return !isDeposit(transaction) && !transaction.startsWith(POST_EXECUTION_TYPE);
 }
 
-function compareL1(
-  rollup: RollupConfig,
-  payload: Payload,
-  { parent, l1, sequenceNumber, events }: Sources,
-): Verdict | undefined {
-  const { timestamp, fields } = payload;
-  const { transactions, gasLimit } = fields.executionPayload;
-  const config = { ...parent.config, ...events.changes };
-  const attributes = encodeAttributes(rollup, timestamp, l1, sequenceNumber, config);
-  if (transactions[0] !== attributesDeposit(l1.hash, sequenceNumber, attributes)) {
-    return invalid(
-      "DERIVE-1",
-      `the first transaction does not match L1 block ${String(l1.number)} and the system config`,
-    );
+/** Compares what a block says about its L1 origin with that L1 block. No fork since Ecotone has changed these rules. */
+export function compareOrigin({ fields }: Payload, attributes: ReadAttributes, l1: L1Block): Invalid | undefined {
+  const { transactions, prevRandao } = fields.executionPayload;
+  const { origin, sequenceNumber, timestamp, baseFee, blobBaseFee, data } = attributes;
+  const mismatch = `does not match L1 block ${String(l1.number)}`;
+  const isSame =
+    origin.number === l1.number &&
+    timestamp === l1.timestamp &&
+    baseFee === l1.baseFee &&
+    blobBaseFee === l1.blobBaseFee;
+  if (!isSame || transactions[0] !== attributesDeposit(l1.hash, sequenceNumber, fromHex(data))) {
+    return invalid("DERIVE-1", `the first transaction ${mismatch}`);
   }
-  if (gasLimit !== config.gasLimit) {
-    return invalid("DERIVE-1", `the gas limit is ${String(gasLimit)} instead of ${String(config.gasLimit)}`);
-  }
-  const given = transactions.filter(isDeposit).slice(1);
-  const wrong = events.deposits.findIndex((deposit, index) => deposit !== given[index]);
-  if (wrong !== -1)
-    return invalid("DERIVE-4", `deposit ${String(wrong + 1)} of L1 block ${String(l1.number)} is missing`);
-  return compareUpgrades(rollup, payload, given.slice(events.deposits.length));
-}
-
-/**
- * The upgrade transactions of forks that activate in this block must follow the user deposits. Jovian's activation block must not
- * contain user transactions.
- */
-function compareUpgrades(
-  rollup: RollupConfig,
-  { timestamp, fields }: Payload,
-  given: readonly Hex[],
-): Verdict | undefined {
-  const forks = forksThatBegin(rollup, timestamp);
-  const expected = forks.flatMap((fork) => UPGRADES[fork]);
-  const wrong = given.findIndex((deposit, index) => keccakHash(fromHex(deposit)) !== expected[index]);
-  if (wrong !== -1) return invalid("DERIVE-4", `a deposit is not from L1: ${(given[wrong] ?? "").slice(0, 80)}…`);
-  if (given.length < expected.length)
-    return invalid("DERIVE-4", `the upgrade transactions for ${forks.join(", ")} are missing`);
-  const mustBeEmpty = forks.includes("jovian") && !fields.executionPayload.transactions.every(isDeposit);
-  return mustBeEmpty ? invalid("DERIVE-4", "the Jovian activation block may contain only deposits") : undefined;
-}
-
-function compareHeader(
-  rollup: RollupConfig,
-  { timestamp, fields }: Payload,
-  { parent, l1, events }: Sources,
-): Verdict | undefined {
-  const { prevRandao, extraData } = fields.executionPayload;
-  if (prevRandao !== l1.prevRandao)
-    return invalid("DERIVE-6", `prevRandao does not match L1 block ${String(l1.number)}`);
-  if (fields.parentBeaconBlockRoot !== (l1.parentBeaconBlockRoot ?? ZERO_HASH)) {
-    return invalid("DERIVE-6", `parentBeaconBlockRoot does not match L1 block ${String(l1.number)}`);
-  }
-  const expected = extraDataOf(rollup, timestamp, { ...parent.config, ...events.changes });
-  if (expected === undefined) return unknown("op-node does not report the chain's fee constants (chain_op_config)");
-  return extraData === expected
+  if (prevRandao !== l1.prevRandao) return invalid("DERIVE-6", `prevRandao ${mismatch}`);
+  return fields.parentBeaconBlockRoot === (l1.parentBeaconBlockRoot ?? ZERO_HASH)
     ? undefined
-    : invalid("DERIVE-6", `extraData is ${extraData.slice(0, 66)} instead of ${expected}`);
+    : invalid("DERIVE-6", `parentBeaconBlockRoot ${mismatch}`);
 }

@@ -2,7 +2,7 @@ import { fromHex, toHex, type Hex } from "../../base/codec/hex.ts";
 import { Reader } from "../../base/codec/reader.ts";
 import { Writer } from "../../base/codec/writer.ts";
 import { isActive, type RollupConfig } from "./rollupConfig.ts";
-import type { Changes, SystemConfig } from "./systemConfig.ts";
+import { UNSET, type Changes, type SystemConfig } from "./systemConfig.ts";
 
 /**
  * Computes a header's `extraData`, which is empty before Holocene. Holocene uses version 0, with the base fee denominator and
@@ -22,9 +22,15 @@ export function extraDataOf(rollup: RollupConfig, timestamp: bigint, config: Sys
   return toHex(writer.finish());
 }
 
-/** Reads the part of the system config that a valid header contains. */
+/** Whether `extraData` has the version and length that the known forks give it at this time. */
+export function isKnownExtraData(rollup: RollupConfig, timestamp: bigint, extraData: Hex): boolean {
+  const model = extraDataOf(rollup, timestamp, { ...UNSET, denominator: 1n }) ?? "0x";
+  return extraData.length === model.length && extraData.startsWith(model.slice(0, 4));
+}
+
+/** Reads the part of the system config that a header contains, if its format is known. */
 export function configIn(rollup: RollupConfig, timestamp: bigint, extraData: Hex): Changes {
-  if (!isActive(rollup, "holocene", timestamp)) return {};
+  if (!isActive(rollup, "holocene", timestamp) || !isKnownExtraData(rollup, timestamp, extraData)) return {};
   const reader = new Reader(fromHex(extraData));
   reader.u8();
   const fees = { denominator: BigInt(reader.u32()), elasticity: BigInt(reader.u32()) };

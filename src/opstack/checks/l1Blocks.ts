@@ -12,7 +12,7 @@ import { hash, hex } from "../payload.ts";
 import { invalid, unknown, type Verdict } from "./blockCheck.ts";
 import { TRANSACTION_DEPOSITED, userDeposit, type L1Event } from "./deposits.ts";
 import { isActive, type RollupConfig } from "./rollupConfig.ts";
-import { changesIn, CONFIG_UPDATE, type Changes } from "./systemConfig.ts";
+import { changesIn, CONFIG_UPDATE, isKnownUpdate, type Changes } from "./systemConfig.ts";
 
 /** Maximum number of cached L1 blocks. */
 const L1_BLOCKS_MAX = 32;
@@ -40,9 +40,11 @@ export interface L1Events {
   /** The users' deposits, as transactions. */
   readonly deposits: readonly Hex[];
   readonly changes: Changes;
+  /** Whether there are `ConfigUpdate` events, and whether this version knows the types of all of them. */
+  readonly updates: "none" | "known" | "unknown";
 }
 
-export const NO_EVENTS: L1Events = { deposits: [], changes: {} };
+export const NO_EVENTS: L1Events = { deposits: [], changes: {}, updates: "none" };
 
 const blockSchema = z.object({
   number: quantity64,
@@ -113,7 +115,7 @@ export class L1Blocks {
       this.#header(number, signal),
     ]);
     if (header === undefined || head < number + depth) {
-      const verdict = unknown(`L1 is not yet ${String(depth)} blocks past the L1 origin ${String(number)}`);
+      const verdict = unknown(`L1 is not yet ${String(depth)} blocks past the L1 origin ${String(number)}`, "l1");
       this.#missing = { hash: expected, askedMs: nowMs, verdict };
       return verdict;
     }
@@ -125,13 +127,20 @@ export class L1Blocks {
     return block;
   }
 
+  /** The next block, if it is deep enough to be a new L1 origin. */
+  async after({ number }: BlockId, signal: AbortSignal): Promise<L1Block | undefined> {
+    const header = await this.#header(number + 1n, signal);
+    const next = header && (await this.origin(header, true, signal));
+    return next === undefined || "kind" in next ? undefined : next;
+  }
+
   /** The time of an L1 block, in seconds. Undefined if there is none yet. */
   async timestampAt(number: bigint, signal: AbortSignal): Promise<bigint | undefined> {
     return (await this.#header(number, signal))?.timestamp;
   }
 
-  /** The events of a block that `origin` has returned. */
-  async events(block: L1Block, signal: AbortSignal): Promise<L1Events> {
+  /** The events of a block. They are cached if `origin` has returned it. */
+  async events(block: BlockId, signal: AbortSignal): Promise<L1Events> {
     const known = this.#recent.get(block.hash);
     if (known?.events !== undefined) return known.events;
     const events =
@@ -177,7 +186,7 @@ export class L1Blocks {
     return mayHave(depositContract, TRANSACTION_DEPOSITED) || mayHave(systemConfigContract, CONFIG_UPDATE);
   }
 
-  async #ask({ number, hash: block }: L1Block, signal: AbortSignal): Promise<L1Events> {
+  async #ask({ number, hash: block }: BlockId, signal: AbortSignal): Promise<L1Events> {
     const method = "eth_getBlockReceipts";
     const receipts = await callFor(this.#l1, receiptsSchema, method, [block], { signal });
     const events = receipts.flatMap(({ status, logs }) => (status === 1n ? logs : []));
@@ -191,7 +200,8 @@ export class L1Blocks {
     });
     const updates = of(systemConfigContract, CONFIG_UPDATE);
     const changes = updates.reduce<Changes>((sum, { topics, data }) => ({ ...sum, ...changesIn(topics, data) }), {});
-    return { deposits, changes };
+    const kind = updates.every(({ topics }) => isKnownUpdate(topics)) ? "known" : "unknown";
+    return { deposits, changes, updates: updates.length === 0 ? "none" : kind };
   }
 }
 

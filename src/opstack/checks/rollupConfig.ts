@@ -4,12 +4,26 @@ import type { BlockId } from "../chain/entry.ts";
 import { hash, hex } from "../payload.ts";
 import { feeParametersOf, operatorFeeOf, scalarsOf, type SystemConfig } from "./systemConfig.ts";
 
-/** The forks whose blocks can be checked, oldest first. */
-const FORKS = ["ecotone", "fjord", "granite", "holocene", "isthmus", "jovian", "karst"] as const;
+/** The forks whose ordinary blocks this version understands, oldest first. Ecotone's rules include those of earlier forks. */
+const FORKS = [
+  "regolith",
+  "canyon",
+  "delta",
+  "ecotone",
+  "fjord",
+  "granite",
+  "holocene",
+  "isthmus",
+  "jovian",
+  "karst",
+] as const;
 export type Fork = (typeof FORKS)[number];
 
-/** Ecotone's rules include those of earlier forks. */
-const KNOWN: ReadonlySet<string> = new Set([...FORKS, "regolith", "canyon", "delta", "pectra_blob_schedule"]);
+/** The forks that an operator can have treated as unknown. The rules of the earlier ones apply to every block. */
+export const IGNORABLE_FORKS: readonly Fork[] = ["holocene", "isthmus", "jovian", "karst"];
+
+/** Has a `*_time` field like a fork, but only selects the formula for L1's blob base fee. */
+const BLOB_SCHEDULE = "pectra_blob_schedule";
 
 /** Seconds, the same for all chains. */
 const FJORD_SEQUENCER_DRIFT = 1_800n;
@@ -25,8 +39,12 @@ export interface RollupConfig {
   readonly maxSequencerDrift: bigint;
   readonly depositContract: string;
   readonly systemConfigContract: string;
-  /** When each fork begins, in seconds. Includes forks that this version does not know. */
+  /** The `*_time` fields, in seconds, which the chain's settings repeat. Includes forks that this version does not know. */
   readonly forks: ReadonlyMap<string, bigint>;
+  /** When each fork begins, in seconds, oldest first. Includes nested ones, with names such as `base.azul`. */
+  readonly schedule: ReadonlyMap<string, bigint>;
+  /** The forks whose rules are applied. */
+  readonly known: ReadonlySet<string>;
   /** Base fee parameters that apply while the system config's are 0. Undefined if op-node does not report them. */
   readonly feeConstants: Pick<SystemConfig, "denominator" | "elasticity"> | undefined;
 }
@@ -64,8 +82,8 @@ const schema = z.looseObject({
     .nullish(),
 });
 
-/** Throws `RollupConfigError`. An unknown fork is not an error until it activates. */
-export function parseRollupConfig(answer: unknown): RollupConfig {
+/** Throws `RollupConfigError`. The `ignored` forks count as unknown, and so do all later ones, whose rules build on them. */
+export function parseRollupConfig(answer: unknown, ignored: readonly Fork[] = []): RollupConfig {
   const parsed = schema.safeParse(answer);
   if (!parsed.success) {
     const [issue] = parsed.error.issues;
@@ -75,6 +93,10 @@ export function parseRollupConfig(answer: unknown): RollupConfig {
   }
   const { genesis, chain_op_config: constants, ...config } = parsed.data;
   const { l1, l2, l2_time: timestamp, system_config: system } = genesis;
+  const fields = Object.entries(config);
+  const forks = fields.flatMap(([key, value]) => forkIn(key, value));
+  const nested = fields.flatMap(([key, value]) => nestedForksIn(key, value));
+  const firstIgnored = FORKS.findIndex((fork) => ignored.includes(fork));
   return {
     genesis: { l1, l2, timestamp },
     systemConfig: {
@@ -93,7 +115,9 @@ export function parseRollupConfig(answer: unknown): RollupConfig {
     maxSequencerDrift: config.max_sequencer_drift,
     depositContract: config.deposit_contract_address,
     systemConfigContract: config.l1_system_config_address,
-    forks: new Map(Object.entries(config).flatMap(([key, value]) => forkIn(key, value))),
+    forks: new Map(forks),
+    schedule: new Map([...forks, ...nested].filter(([fork]) => fork !== BLOB_SCHEDULE).sort(byActivation)),
+    known: new Set(firstIgnored === -1 ? FORKS : FORKS.slice(0, firstIgnored)),
     feeConstants: constants
       ? {
           denominator: constants.eip1559DenominatorCanyon ?? constants.eip1559Denominator,
@@ -103,14 +127,32 @@ export function parseRollupConfig(answer: unknown): RollupConfig {
   };
 }
 
+type Activation = [fork: string, time: bigint];
+
 /** Treats every `*_time` field as a fork, so that future forks are detected. */
-function forkIn(key: string, value: unknown): [string, bigint][] {
-  return key.endsWith("_time") && typeof value === "number" ? [[key.slice(0, -"_time".length), BigInt(value)]] : [];
+function forkIn(key: string, value: unknown): Activation[] {
+  const isTime = key.endsWith("_time") && typeof value === "number" && Number.isInteger(value);
+  return isTime ? [[key.slice(0, -"_time".length), BigInt(value)]] : [];
 }
 
-export function isActive({ forks }: RollupConfig, fork: Fork | "pectra_blob_schedule", timestamp: bigint): boolean {
-  const begin = forks.get(fork);
-  return begin !== undefined && timestamp >= begin;
+/** Base has its own forks in an object, without the suffix: `"base": { "azul": 1780000000 }`. */
+function nestedForksIn(group: string, fields: unknown): Activation[] {
+  if (typeof fields !== "object" || fields === null) return [];
+  return Object.entries(fields).flatMap(([key, value]) =>
+    forkIn(group === "base" && !key.endsWith("_time") ? `${group}.${key}_time` : `${group}.${key}`, value),
+  );
+}
+
+/** Forks with the same time activate in the order in which they were defined. */
+function byActivation([fork, time]: Activation, [other, otherTime]: Activation): number {
+  const place = (name: string): number => FORKS.findIndex((each) => each === name);
+  return Number(time - otherTime) || place(fork) - place(other);
+}
+
+/** False for a fork that is treated as unknown. */
+export function isActive(config: RollupConfig, fork: Fork | typeof BLOB_SCHEDULE, timestamp: bigint): boolean {
+  const begin = config.forks.get(fork);
+  return begin !== undefined && timestamp >= begin && (fork === BLOB_SCHEDULE || config.known.has(fork));
 }
 
 /** Whether the fork was already active in the previous block. Some rules apply only from a fork's second block on. */
@@ -123,12 +165,16 @@ export function sequencerDrift(config: RollupConfig, l1Timestamp: bigint): bigin
   return isActive(config, "fjord", l1Timestamp) ? FJORD_SEQUENCER_DRIFT : config.maxSequencerDrift;
 }
 
-/** The forks that activate in the block with this timestamp. */
-export function forksThatBegin(config: RollupConfig, timestamp: bigint): readonly Fork[] {
-  return FORKS.filter((fork) => isActive(config, fork, timestamp) && !wasActive(config, fork, timestamp));
+/** The forks that are active at this time, known or not. */
+export function activeForks({ schedule }: RollupConfig, timestamp: bigint): readonly string[] {
+  return [...schedule].flatMap(([fork, time]) => (time <= timestamp ? [fork] : []));
 }
 
-/** Once an unknown fork is active, no block can be checked. */
-export function unknownForks({ forks }: RollupConfig): readonly string[] {
-  return [...forks.keys()].filter((fork) => !KNOWN.has(fork));
+export function activeUnknownForks(config: RollupConfig, timestamp: bigint): readonly string[] {
+  return activeForks(config, timestamp).filter((fork) => !config.known.has(fork));
+}
+
+/** The forks that activate in the block with this timestamp, known or not. */
+export function forksThatBegin(config: RollupConfig, timestamp: bigint): readonly string[] {
+  return activeForks(config, timestamp).slice(activeForks(config, timestamp - config.blockTime).length);
 }

@@ -46,6 +46,14 @@ function wordsOf(data: string): readonly bigint[] {
   return (data.slice(2).match(/.{64}/g) ?? []).map((word) => BigInt(`0x${word}`));
 }
 
+/** The highest type of update that Jovian has. */
+const TYPE_MAX = 7n;
+
+/** Whether this version knows the event's version and type. */
+export function isKnownUpdate([, version, type]: readonly string[]): boolean {
+  return version !== undefined && type !== undefined && BigInt(version) === 0n && BigInt(type) <= TYPE_MAX;
+}
+
 /** Reads the changes in a `ConfigUpdate` event. Like derivation, this ignores malformed ones. */
 export function changesIn(topics: readonly string[], data: string): Changes {
   const [, version, kind] = topics;
@@ -84,10 +92,10 @@ export function scalarsOf(value: bigint): Pick<SystemConfig, "baseFeeScalar" | "
   return { baseFeeScalar: scalars & U32_MAX, blobBaseFeeScalar: scalars >> 32n };
 }
 
-/** Only the last eight bytes are used. A denominator of 0 is allowed only with an elasticity of 0. */
+/** Only the last eight bytes are used. Derivation ignores them if only one of the two is 0. */
 export function feeParametersOf(value: bigint): Changes {
   const [denominator, elasticity] = [(value >> 32n) & U32_MAX, value & U32_MAX];
-  return denominator === 0n && elasticity !== 0n ? {} : { denominator, elasticity };
+  return (denominator === 0n) !== (elasticity === 0n) ? {} : { denominator, elasticity };
 }
 
 export function operatorFeeOf(value: bigint): Pick<SystemConfig, "operatorFeeScalar" | "operatorFeeConstant"> {

@@ -10,6 +10,8 @@ import {
 import { flag, hexBytes, httpUrl, integer, list, oneOf, optional, port, text } from "../../base/config/fieldParsers.ts";
 import { LEASE_RELATION, SHARED_FIELDS } from "../../base/program/sharedSettings.ts";
 import { CHECKERS_MAX } from "../chain/settings.ts";
+import { IGNORABLE_FORKS } from "../checks/rollupConfig.ts";
+import { FLASHBLOCKS_FIELDS, FLASHBLOCKS_RELATION } from "../flashblocks/config.ts";
 import type { Peer } from "./peers.ts";
 
 const publicKey = (value: string): Uint8Array => fromHex(hexBytes(32)(value));
@@ -69,6 +71,13 @@ export const SIDECAR_FIELDS = {
     parse: flag,
     default: "false",
   },
+  referenceOnly: {
+    env: "CREMA_OP_REFERENCE_ONLY",
+    description:
+      "op-node builds blocks like a sequencer's, but only to check others' at a fork; they are never submitted",
+    parse: flag,
+    default: "false",
+  },
   peers: {
     env: "CREMA_OP_PEERS",
     description: "the other checkers as name=address, separated by commas; names as in the chain's settings",
@@ -108,9 +117,15 @@ export const SIDECAR_FIELDS = {
   },
   l1Check: {
     env: "CREMA_OP_L1_CHECK",
-    description: "set to warn to sign and log blocks that derivation would not produce; for emergencies only",
+    description: "set to warn to sign and log blocks that fail the L1 checks or cannot be judged; for emergencies only",
     parse: oneOf(["refuse", "warn"]),
     default: "refuse",
+  },
+  unknownForks: {
+    env: "CREMA_OP_UNKNOWN_FORKS",
+    description: "forks to treat as unknown, with all later ones, separated by commas; for rehearsing a fork",
+    parse: optional(list(oneOf(IGNORABLE_FORKS), IGNORABLE_FORKS.length)),
+    default: "",
   },
   restartCommand: {
     env: "CREMA_OP_RESTART_COMMAND",
@@ -119,6 +134,7 @@ export const SIDECAR_FIELDS = {
     keepsQuotes: true,
     default: "",
   },
+  ...FLASHBLOCKS_FIELDS,
   ...SHARED_FIELDS,
 } as const satisfies Table;
 
@@ -129,8 +145,18 @@ const SIDECAR_RELATIONS: readonly Relation<SidecarConfig>[] = [
     sentence: "a sequencer needs keyFile, because its blocks have to be signed",
     holds: ({ sequencer, keyFile }) => !sequencer || keyFile !== null,
   },
+  {
+    sentence: "referenceOnly needs keyFile, because only a checker has a use for reference blocks",
+    holds: ({ referenceOnly, keyFile }) => !referenceOnly || keyFile !== null,
+  },
+  FLASHBLOCKS_RELATION,
   LEASE_RELATION,
 ];
+
+/** Whether op-node runs its sequencer. */
+export function buildsBlocks({ sequencer, referenceOnly }: SidecarConfig): boolean {
+  return sequencer || referenceOnly;
+}
 
 export function readSidecarConfig(from: Sources): SidecarConfig {
   return readConfig(SIDECAR_FIELDS, SIDECAR_RELATIONS, from);

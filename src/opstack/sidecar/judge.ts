@@ -1,11 +1,13 @@
 import { keccakHash, type Hash } from "../../base/crypto/hash.ts";
-import { sleep, type Clock } from "../../base/runtime/clock.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
 import { messageOf } from "../../base/runtime/errors.ts";
 import { setNewest } from "../../base/runtime/keepNewest.ts";
+import { Notifier } from "../../base/runtime/notifier.ts";
 import { backoffMs, type Backoff } from "../../base/runtime/retry.ts";
 import { aborted, isAborted, timeLimit } from "../../base/runtime/timeLimit.ts";
-import type { BlockCheck, Verdict } from "../checks/blockCheck.ts";
+import { unknown, VALID, type BlockCheck, type Unknown, type Verdict } from "../checks/blockCheck.ts";
 import type { Payload } from "../payload.ts";
+import type { Unjudged } from "./unjudged.ts";
 
 /** How long a checker tries to reach a verdict. */
 export const PATIENCE_MS = 3_000;
@@ -15,10 +17,18 @@ const VERDICTS_MAX = 256;
 /** Verdicts expire, because L1 can reorganize, and an L1 node can be wrong for a while. */
 export const VERDICT_AGE_MS_MAX = 10_000;
 
-const TIMED_OUT: Verdict = { kind: "unknown", reason: "the check timed out" };
+const TIMED_OUT = unknown("the check timed out");
+/** Hashing a large payload is slow, so its hash is cached. */
+const KEYS = new WeakMap<Payload, Hash>();
+
+/** How far a check has got. */
+interface Progress {
+  latest: Verdict | undefined;
+}
 
 interface Known {
   readonly verdict: Promise<Verdict>;
+  readonly progress: Progress;
   readonly askedMs: number;
 }
 
@@ -29,6 +39,15 @@ export interface JudgePorts {
   readonly signal: AbortSignal;
   /** Returns the reason if blocks with this timestamp (in seconds) cannot be checked at all. */
   readonly obstacle: (timestamp: bigint) => string | undefined;
+  /** Notifies when a check is worth repeating at once. */
+  readonly changed?: Notifier;
+  readonly unjudged?: Pick<Unjudged, "gaveUp">;
+  /** Set if the blocks are confirmed already, so that DERIVE-10 applies. */
+  readonly reader?: {
+    /** A block that this judge has found valid needs no second check. */
+    readonly checker: Judge;
+    readonly trusted: (payload: Payload, verdict: Unknown) => void;
+  };
 }
 
 /**
@@ -38,55 +57,75 @@ export interface JudgePorts {
 export class Judge {
   readonly #ports: JudgePorts;
   readonly #verdicts = new Map<Hash, Known>();
-  /** Hashing a large payload is slow, so its hash is cached. */
-  readonly #keys = new WeakMap<Payload, Hash>();
+  readonly #changed: Notifier;
 
   constructor(ports: JudgePorts) {
     this.#ports = ports;
+    this.#changed = ports.changed ?? new Notifier();
   }
 
   /** The verdict is `unknown` if there is none after three seconds, or when the signal aborts. */
   async judge(payload: Payload, signal: AbortSignal): Promise<Verdict> {
-    const key = this.#keys.get(payload) ?? keccakHash(new TextEncoder().encode(JSON.stringify(payload.envelope)));
-    this.#keys.set(payload, key);
-    const known = this.#verdicts.get(key);
-    const isRecent = known !== undefined && this.#ports.clock.monotonicMs() - known.askedMs < VERDICT_AGE_MS_MAX;
-    const verdict = isRecent ? known.verdict : this.#remember(key, payload);
+    const { clock, reader } = this.#ports;
+    const key = KEYS.get(payload) ?? keccakHash(new TextEncoder().encode(JSON.stringify(payload.envelope)));
+    KEYS.set(payload, key);
+    if (reader !== undefined && reader.checker.#recent(key)?.progress.latest?.kind === "valid") return VALID;
+    const { verdict, progress } = this.#recent(key) ?? this.#remember(key, payload);
     // The check outlives this call, because other callers may be waiting for the same verdict.
-    const limit = timeLimit(this.#ports.clock, 2 * PATIENCE_MS, signal);
+    const limit = timeLimit(clock, 2 * PATIENCE_MS, signal);
     const first = await Promise.race([verdict, aborted(limit.signal)]);
     limit.end();
-    return first ?? TIMED_OUT;
+    return first ?? (progress.latest?.kind === "unknown" ? progress.latest : TIMED_OUT);
   }
 
-  #remember(key: Hash, payload: Payload): Promise<Verdict> {
-    const verdict = this.#ask(payload).then((found) => {
-      if (found.kind === "unknown") this.#verdicts.delete(key);
+  #recent(key: Hash): Known | undefined {
+    const known = this.#verdicts.get(key);
+    return known && this.#ports.clock.monotonicMs() - known.askedMs < VERDICT_AGE_MS_MAX ? known : undefined;
+  }
+
+  #remember(key: Hash, payload: Payload): Known {
+    const { clock, signal, unjudged } = this.#ports;
+    const progress: Progress = { latest: undefined };
+    const verdict = this.#ask(payload, progress).then((found) => {
+      if (found.kind !== "unknown") return found;
+      this.#verdicts.delete(key);
+      if (!isAborted(signal)) unjudged?.gaveUp(payload.number, found);
       return found;
     });
-    setNewest(this.#verdicts, key, { verdict, askedMs: this.#ports.clock.monotonicMs() }, VERDICTS_MAX);
-    return verdict;
+    const known = { verdict, progress, askedMs: clock.monotonicMs() };
+    setNewest(this.#verdicts, key, known, VERDICTS_MAX);
+    return known;
   }
 
-  async #ask(payload: Payload): Promise<Verdict> {
-    const { clock, signal, obstacle } = this.#ports;
+  async #ask(payload: Payload, progress: Progress): Promise<Verdict> {
+    const { clock, signal, obstacle, reader } = this.#ports;
     const limit = timeLimit(clock, PATIENCE_MS, signal);
-    let verdict = TIMED_OUT;
     for (let attempts = 1; !isAborted(limit.signal); attempts++) {
+      const since = this.#changed.count;
       const reason = obstacle(payload.timestamp);
-      verdict = reason === undefined ? await this.#check(payload, limit.signal) : { kind: "unknown", reason };
+      const verdict = reason === undefined ? await this.#check(payload, limit.signal) : unknown(reason, "settings");
+      // An attempt that was cut short says less than the one before it.
+      if (verdict.kind !== "unknown" || !isAborted(limit.signal)) progress.latest = verdict;
+      else progress.latest ??= verdict;
       if (verdict.kind !== "unknown") break;
-      await sleep(clock, backoffMs(BACKOFF, attempts), limit.signal);
+      if (reader !== undefined && verdict.ifConfirmed?.kind === "valid") {
+        reader.trusted(payload, verdict);
+        progress.latest = VALID;
+        break;
+      }
+      await this.#changed.wait({ signal: limit.signal, since, timeout: { clock, ms: backoffMs(BACKOFF, attempts) } });
     }
     limit.end();
-    return verdict;
+    const verdict = progress.latest ?? TIMED_OUT;
+    // op-node has had its time to offer a block that would explain the difference.
+    return reader !== undefined && verdict.kind === "unknown" ? (verdict.ifConfirmed ?? verdict) : verdict;
   }
 
   async #check(payload: Payload, signal: AbortSignal): Promise<Verdict> {
     try {
       return await this.#ports.check.check(payload, signal);
     } catch (error) {
-      return { kind: "unknown", reason: messageOf(error) };
+      return unknown(messageOf(error));
     }
   }
 }

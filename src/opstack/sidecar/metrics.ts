@@ -35,6 +35,12 @@ export function createMetrics() {
     safeHead: gauge("safe_head", "Number of the newest block derived from L1"),
     safeTimestamp: gauge("safe_timestamp_seconds", "Timestamp of the newest block derived from L1"),
     forkDiffers: gauge("fork_differs", "1 while op-node and the settings disagree on a fork's activation time"),
+    unknownFork: gauge(
+      "unknown_fork_timestamp_seconds",
+      "When a fork activates that this version cannot check by itself, and whether this sidecar can carry it",
+      ["fork", "outlook"],
+    ),
+    cannotJudge: gauge("cannot_judge", "1 while this sidecar cannot judge the next block", ["cause"]),
     strayHead: gauge("unconfirmed_unsafe_head", "1 while op-node has a block that is not confirmed"),
     halted: gauge("halted", "1 while the sidecar is halted because a confirmed block is invalid"),
     isChecker: gauge("checker", "1 if this sidecar's key is in the settings"),
@@ -47,6 +53,9 @@ export function createMetrics() {
       "submissions_refused_total",
       "Blocks that Crema did not accept immediately, for example because the lease is used up",
     ),
+    unjudged: counter("unjudged_blocks_total", "Blocks on which this sidecar reached no verdict in time", ["cause"]),
+    trusted: counter("trusted_blocks_total", "Confirmed blocks that were passed on without a full check", ["cause"]),
+    rebuilds: counter("reference_rebuilds_total", "Blocks that op-node had to build again, with the next L1 origin"),
     posted: counter("posted_payloads_total", "Blocks sent to op-node"),
     refusals: counter("checks_refused_total", "Blocks that a checker did not sign", ["checker"]),
   };

@@ -19,11 +19,14 @@ import { submitterOf } from "../../sdk/transactions/lease.ts";
 import { Checkpoints } from "../chain/checkpoint.ts";
 import type { Chain } from "../chain/confirmedChain.ts";
 import { createBlockCheck, type BlockCheckOptions } from "../checks/createBlockCheck.ts";
-import { parseRollupConfig } from "../checks/rollupConfig.ts";
+import { References } from "../checks/references.ts";
+import { readSchedule, type Role, type Schedule } from "../checks/schedule.ts";
+import { createFlashblocks, type Flashblocks } from "../flashblocks/flashblocks.ts";
 import { createOrderCheck } from "../ordering/createOrderCheck.ts";
 import { NamespaceReader } from "../ordering/namespaceReader.ts";
 import type { CheckerKey } from "./checker.ts";
-import type { SidecarConfig } from "./config.ts";
+import { buildsBlocks, type SidecarConfig } from "./config.ts";
+import { ForkWatch } from "./forkWatch.ts";
 import { createMetrics, type Metrics } from "./metrics.ts";
 import { createOpNode, type OpNode } from "./opNode.ts";
 import type { SessionPorts } from "./session.ts";
@@ -34,14 +37,13 @@ const chainConfig = z.looseObject({ l2_chain_id: z.int().positive(), block_time:
 export interface Rollup {
   readonly chainId: number;
   readonly blockTimeMs: number;
-  /** op-node's whole response to `optimism_rollupConfig`. */
-  readonly answer: unknown;
+  readonly schedule: Schedule;
 }
 
 /** The ports that depend on op-node's chain. Each session has its own, because op-node may have been given a new fork. */
 export type ChainPorts = Pick<
   SessionPorts,
-  "chain" | "client" | "check" | "orderCheck" | "checkpoints" | "blockTimeMs" | "forks"
+  "chain" | "client" | "check" | "orderCheck" | "checkpoints" | "blockTimeMs" | "forks" | "references"
 > & { readonly orderReader: NamespaceReader };
 
 /** The keys, files and services that a sidecar's settings name. */
@@ -55,7 +57,9 @@ export class Resources {
   readonly key: CheckerKey | undefined;
   readonly opNode: OpNode;
   readonly lease: LeaseWatch;
-  readonly #nodeRpc: RpcClient;
+  readonly forkWatch: ForkWatch;
+  /** Undefined unless the settings name a stream. */
+  readonly flashblocks: Flashblocks | undefined;
   readonly #engine: RpcClient;
   readonly #l1: RpcClient;
   readonly #genesis: Hash;
@@ -67,7 +71,7 @@ export class Resources {
     const jwtSecret = readEngineSecret(config.engineJwtFile);
     this.lease = new LeaseWatch(config, logger, clock);
     this.#genesis = readNetworkFile(config.network).genesisHash;
-    this.#nodeRpc = createRpc({ url: config.opNodeUrl });
+    const nodeRpc = createRpc({ url: config.opNodeUrl });
     this.#engine = createRpc({ url: config.engineUrl, headers: engineHeaders(jwtSecret, clock) });
     this.#l1 = createRpc({ url: config.l1Url });
     this.#bls = bls;
@@ -77,7 +81,11 @@ export class Resources {
     this.metrics = createMetrics();
     this.problems = new Problems(log, clock);
     this.key = seed && { seed, publicKey: submitterOf(seed) };
-    this.opNode = createOpNode(this.#nodeRpc);
+    this.opNode = createOpNode(nodeRpc);
+    const read = (signal: AbortSignal): Promise<Schedule> => readSchedule(nodeRpc, signal, config.unknownForks ?? []);
+    this.forkWatch = new ForkWatch({ read, role: roleOf(config), clock, logger: log });
+    const { problems, metrics } = this;
+    this.flashblocks = createFlashblocks({ config, registry: metrics.registry, problems, clock, logger, fetch });
   }
 
   /** Reads the files, but contacts no service yet. */
@@ -97,13 +105,13 @@ export class Resources {
   }
 
   async readRollup(signal: AbortSignal): Promise<Rollup> {
-    const answer = await this.#nodeRpc.call("optimism_rollupConfig", [], { signal });
-    const { l2_chain_id: chainId, block_time: blockTime } = chainConfig.parse(answer);
-    return { chainId, blockTimeMs: blockTime * 1_000, answer };
+    const schedule = await this.forkWatch.read(signal);
+    const { l2_chain_id: chainId, block_time: blockTime } = chainConfig.parse(schedule.answer);
+    return { chainId, blockTimeMs: blockTime * 1_000, schedule };
   }
 
   /** The caller has to close `orderReader`. */
-  async openChain({ chainId, blockTimeMs, answer: rollup }: Rollup, signal: AbortSignal): Promise<ChainPorts> {
+  async openChain({ chainId, blockTimeMs, schedule }: Rollup, signal: AbortSignal): Promise<ChainPorts> {
     const { config, problems, clock, logger } = this;
     const engine = this.#engine;
     const namespace = NamespaceId(BigInt(chainId));
@@ -113,10 +121,12 @@ export class Resources {
       onPoll: (failure) => problems.note(READING_CREMA, failure),
     });
     const overlook = config.l1Check === "warn" ? warningInstead(logger) : undefined;
+    const references = new References();
     const check = createBlockCheck({
       engine,
       l1: this.#l1,
-      rollup,
+      schedule,
+      references,
       confirmations: config.l1Confirmations,
       clock,
       overlook,
@@ -124,14 +134,25 @@ export class Resources {
     const chain = { genesis: this.#genesis, namespace, owner: config.owner };
     const checkpoints = await openCheckpoints(config.dataDir, chain, logger);
     const orderReader = new NamespaceReader({ client, namespace, rpc: engine, clock, logger });
-    const orderCheck = createOrderCheck({ engine, reader: orderReader, rollup });
-    const { forks } = parseRollupConfig(rollup);
-    return { chain, client, check, orderCheck, orderReader, checkpoints, blockTimeMs, forks };
+    const orderCheck = createOrderCheck({ engine, reader: orderReader, rollup: schedule.answer });
+    const { forks } = schedule.config;
+    return { chain, client, check, orderCheck, orderReader, checkpoints, blockTimeMs, forks, references };
   }
 }
 
+function roleOf(config: SidecarConfig): Role {
+  if (config.keyFile === null) return "reader";
+  return buildsBlocks(config) ? "builder" : "checker";
+}
+
 function warningInstead(logger: Logger): BlockCheckOptions["overlook"] {
-  return ({ number: block }, { rule, reason }) => {
+  return ({ number: block }, verdict) => {
+    if (verdict.kind === "unknown") {
+      const { cause, reason } = verdict;
+      logger.warn("cannot judge this block; ignoring that because l1Check is set to warn", { block, cause, reason });
+      return;
+    }
+    const { rule, reason } = verdict;
     logger.warn("L1 would contradict this block; ignoring that because l1Check is set to warn", {
       block,
       rule,

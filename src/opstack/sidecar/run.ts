@@ -17,6 +17,7 @@ export async function runSidecar(config: SidecarConfig, log: Logger, stop: Abort
   const sidecar = new Sidecar(resources, signal);
   const conductor = createConductor({ sidecar, status: new Status(sidecar, resources), metrics, logger });
   const peerServer = await createPeerServer(sidecar);
+  resources.flashblocks?.addPeerRoute(peerServer);
   try {
     const { rpcHost, rpcPort, peerHost, peerPort } = config;
     const forOpNode = await listen(conductor, {
@@ -33,7 +34,7 @@ export async function runSidecar(config: SidecarConfig, log: Logger, stop: Abort
     });
     logger.info("serving", { opNode: forOpNode, checkers: forCheckers });
     resources.watch(signal);
-    await sidecar.run();
+    await Promise.all([sidecar.run(), resources.flashblocks?.run(signal)]);
   } finally {
     // After a failure, the probes would keep the process alive.
     ended.abort();

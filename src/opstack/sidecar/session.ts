@@ -8,7 +8,9 @@ import { staleCrema } from "../../sdk/service/cremaProblems.ts";
 import type { Checkpoints } from "../chain/checkpoint.ts";
 import { begin, type Chain } from "../chain/confirmedChain.ts";
 import { startHeight } from "../chain/readChain.ts";
-import type { BlockCheck } from "../checks/blockCheck.ts";
+import type { BlockCheck, Unknown } from "../checks/blockCheck.ts";
+import { References } from "../checks/references.ts";
+import type { Flashblocks } from "../flashblocks/flashblocks.ts";
 import type { Payload } from "../payload.ts";
 import { Attester } from "./attestation.ts";
 import { Checker, type CheckerKey } from "./checker.ts";
@@ -25,6 +27,8 @@ import type { Peers } from "./peers.ts";
 import { Reader, type ReaderStart } from "./reader.ts";
 import { repeatSettings } from "./repeatSettings.ts";
 import { SigningJudge } from "./signingJudge.ts";
+import { chainView } from "./turn.ts";
+import { Unjudged, type Doubt } from "./unjudged.ts";
 import { Watchdog } from "./watchdog.ts";
 
 /** How often a session checks whether op-node needs older blocks. */
@@ -33,6 +37,7 @@ const POLL_MS = 1_000;
 const DELIVERY_MS = 2_000;
 /** Crema makes at least one block per second. */
 const CREMA_AGE_MS_MAX = 30_000;
+const RESTARTING: OfferResult = { kind: "refused", reason: "the sidecar is restarting op-node's sequencer" };
 
 /** Everything that a session needs from the process. */
 export interface SessionPorts {
@@ -49,7 +54,15 @@ export interface SessionPorts {
   readonly logger: Logger;
   /** This checker's key. Undefined for a sidecar that only follows. */
   readonly key: CheckerKey | undefined;
+  /** Whether op-node builds blocks. */
   readonly isSequencer: boolean;
+  /** Whether those blocks serve only as references, and are never submitted. */
+  readonly isReferenceOnly?: boolean;
+  /** Where `check` looks for op-node's own blocks. */
+  readonly references?: References;
+  /** Resolves when op-node has another fork schedule, or when the signal aborts. */
+  readonly untilNewSchedule?: (signal: AbortSignal) => Promise<void>;
+  readonly flashblocks?: Pick<Flashblocks, "follow" | "seal" | "standBack"> | undefined;
   readonly standbyDelayMs: number;
   readonly blockTimeMs: number;
   /** When each fork begins for op-node, in seconds. */
@@ -60,7 +73,7 @@ export interface SessionPorts {
   readonly halt: Halt;
 }
 
-/** Connects and runs a sidecar's components. A new session starts when op-node needs blocks that are no longer in memory. */
+/** Connects and runs a sidecar's components. A new session starts when op-node needs blocks that are no longer in memory, or has a new fork schedule. */
 export class Session {
   readonly confirmed: Confirmed;
   readonly checker: Checker;
@@ -68,6 +81,8 @@ export class Session {
   readonly offers: Offers;
   readonly attester: Attester;
   readonly feeder: Feeder;
+  readonly #references: References;
+  readonly #unjudged: Unjudged;
   readonly #watchdog: Watchdog;
   readonly #reader: Reader;
   readonly #ports: SessionPorts;
@@ -76,7 +91,7 @@ export class Session {
   readonly #signal: AbortSignal;
 
   private constructor(ports: SessionPorts, start: ReaderStart, status: SyncStatus, checked: bigint, stop: AbortSignal) {
-    const { check, orderCheck, key, clock, logger } = ports;
+    const { check, orderCheck, key, clock, logger, references = new References(), isReferenceOnly = false } = ports;
     const signal = AbortSignal.any([stop, this.#control.signal]);
     const problems = new Problems(logger, clock);
     this.#ports = ports;
@@ -87,15 +102,26 @@ export class Session {
     this.obstacles = new Obstacles(logger, clock);
 
     const { confirmed, checker, obstacles } = this;
-    const judge = new Judge({ check, clock, signal, obstacle: (timestamp) => this.#forkObstacle(timestamp) });
-    const orderJudge = new Judge({ check: orderCheck, clock, signal, obstacle: () => undefined });
+    const unjudged = new Unjudged(ports);
+    const obstacle = (timestamp: bigint): string | undefined => this.#forkObstacle(timestamp);
+    const judging = { check, clock, signal, obstacle, unjudged, changed: references.added };
+    const trusted = (payload: Payload, verdict: Unknown): void => {
+      references.learnFields(payload);
+      unjudged.trusted(payload.number, verdict);
+    };
+    const judge = new Judge(judging);
+    const readerJudge = new Judge({ ...judging, reader: { checker: judge, trusted } });
+    const orderJudge = new Judge({ check: orderCheck, clock, signal, obstacle: () => undefined, unjudged });
     const signingJudge = new SigningJudge({ confirmed, judge, orderJudge });
-    this.offers = new Offers({ ...ports, confirmed, checker, judge: signingJudge, obstacles, signal });
+    const ownJudge = new SigningJudge({ confirmed, judge, orderJudge, isWithholding: isReferenceOnly });
+    this.#references = references;
+    this.#unjudged = unjudged;
+    const offers = new Offers({ ...ports, confirmed, checker, judge: ownJudge, obstacles, signal });
+    const feeder = new Feeder({ ...ports, confirmed, judge: readerJudge, offers, problems, signal }, status, checked);
+    this.offers = offers;
+    this.feeder = feeder;
     this.attester = new Attester({ ...ports, confirmed, checker, judge: signingJudge });
-    this.feeder = new Feeder({ ...ports, confirmed, judge, offers: this.offers, problems, signal }, status, checked);
-
-    const { offers, feeder } = this;
-    this.#watchdog = new Watchdog({ ...ports, confirmed, offers, feeder, problems, signal });
+    this.#watchdog = new Watchdog({ ...ports, confirmed, offers, feeder, references, problems, signal });
     this.#reader = new Reader({ ...ports, confirmed, checker, feeder, obstacles, problems, signal }, start);
   }
 
@@ -121,7 +147,20 @@ export class Session {
   get problems(): readonly string[] {
     const { isCaughtUp, cremaMs } = this.confirmed;
     const stale = isCaughtUp ? staleCrema(this.#ports.clock.wallMs() - cremaMs, CREMA_AGE_MS_MAX) : [];
-    return [...this.#problems.all, ...this.obstacles.problems, ...stale];
+    // The feeder reports confirmed blocks that it cannot check.
+    const doubt = this.#unjudged.above(this.confirmed.head.number);
+    const unjudged = doubt === undefined ? [] : [`block ${String(doubt.block)} cannot be judged: ${doubt.reason}`];
+    return [...unjudged, ...this.#problems.all, ...this.obstacles.problems, ...stale];
+  }
+
+  /** The block that this sidecar cannot judge at the moment. */
+  get doubt(): Doubt | undefined {
+    return this.#unjudged.above(this.feeder.checked);
+  }
+
+  /** Whether op-node's sequencer is being stopped. */
+  get isStopping(): boolean {
+    return this.#watchdog.isStopping;
   }
 
   get forkDifference(): ForkDifference | undefined {
@@ -138,8 +177,12 @@ export class Session {
 
   /** Handles a block from op-node. Resolves when a block with this number is confirmed. */
   async commit(payload: Payload): Promise<OfferResult> {
+    if (this.isStopping) return RESTARTING;
     this.#watchdog.heard();
-    const offerResult = await this.offers.offer(payload);
+    this.#references.add(payload);
+    this.#ports.flashblocks?.seal(payload);
+    const offerResult = await this.#watchdog.unlessStopping(this.offers.offer(payload));
+    if (offerResult === undefined) return RESTARTING;
     if (offerResult.kind === "refused") {
       this.obstacles.notConfirmed(offerResult.reason);
       // If this sidecar cannot get any block confirmed, op-node need not build another one.
@@ -161,6 +204,11 @@ export class Session {
       this.feeder.run(),
       this.#untilBlocksAreMissing(),
     ];
+    const { untilNewSchedule, flashblocks, halt } = this.#ports;
+    if (untilNewSchedule !== undefined) work.push(untilNewSchedule(this.#signal).then(() => this.#control.abort()));
+    if (flashblocks !== undefined) {
+      work.push(flashblocks.follow(chainView({ confirmed, checker, halt, offers: this.offers }), this.#signal));
+    }
     if (this.#ports.isSequencer) work.push(this.#watchdog.run());
     try {
       await Promise.all(work);

@@ -4,6 +4,7 @@ import { retryUntilAborted, type Backoff } from "../../base/runtime/retry.ts";
 import { READING_CREMA } from "../../sdk/service/cremaProblems.ts";
 import type { Payload } from "../payload.ts";
 import type { Attestation } from "./attestation.ts";
+import { buildsBlocks } from "./config.ts";
 import { Halt } from "./halt.ts";
 import { OP_NODE } from "./opNode.ts";
 import { Peers } from "./peers.ts";
@@ -109,7 +110,10 @@ export class Sidecar {
       halt: this.halt,
       peers: this.#peers,
       random: systemRandom,
-      isSequencer: config.sequencer,
+      isSequencer: buildsBlocks(config),
+      isReferenceOnly: config.referenceOnly,
+      untilNewSchedule: (until) => resources.forkWatch.untilChanged(rollup.schedule, until),
+      flashblocks: resources.flashblocks,
       standbyDelayMs: config.standbyDelayMs,
       restartCommand: config.restartCommand ?? undefined,
     };

@@ -1,4 +1,6 @@
 import { describeProblems } from "../../base/program/problems.ts";
+import { CAUSES } from "../checks/blockCheck.ts";
+import { buildsBlocks } from "./config.ts";
 import type { Resources } from "./resources.ts";
 import type { Sidecar } from "./sidecar.ts";
 
@@ -14,13 +16,17 @@ export class Status {
 
   /** Whether op-node may start its sequencer. */
   mayStart(): boolean {
+    return this.#knowsChain() && this.#sidecar.session?.isStopping !== true;
+  }
+
+  #knowsChain(): boolean {
     const { halt, session } = this.#sidecar;
     return !halt.isActive && session?.confirmed.isCaughtUp === true && session.confirmed.settings !== undefined;
   }
 
   isReady(): boolean {
     const { session } = this.#sidecar;
-    if (session === undefined || !this.mayStart() || !session.confirmed.hasBegun) return false;
+    if (session === undefined || !this.#knowsChain() || !session.confirmed.hasBegun) return false;
     return !this.#lacksSeat() && !session.feeder.hasUnconfirmedHead && this.#problems().length === 0;
   }
 
@@ -34,12 +40,22 @@ export class Status {
     const head = this.#sidecar.session?.confirmed.head;
     const { tracker } = this.#resources.lease;
     const endsAtMs = tracker?.endsAtMs();
+    const doubt = this.#sidecar.session?.doubt;
     this.#measure();
     return {
       status: this.#describe(),
       head: head && { number: String(head.number), hash: head.hash },
       isReady: this.isReady(),
       problems: this.#problems(),
+      cannotJudge: doubt && { block: String(doubt.block), cause: doubt.cause, reason: doubt.reason },
+      // A fork that is still ahead stops nothing yet, so it does not make the sidecar unready.
+      forks: this.#resources.forkWatch.notices.map(({ fork, time, outlook, text }) => ({
+        fork,
+        time: String(time),
+        outlook,
+        warning: text,
+      })),
+      flashblocks: this.#resources.flashblocks?.report(),
       // A chain keeps running without a lease, so its end is not a problem that makes the sidecar unready.
       lease: tracker && {
         id: String(tracker.current().id),
@@ -54,11 +70,11 @@ export class Status {
   }
 
   #lacksSeat(): boolean {
-    return this.#resources.config.sequencer && this.#sidecar.session?.checker.seat() === undefined;
+    return buildsBlocks(this.#resources.config) && this.#sidecar.session?.checker.seat() === undefined;
   }
 
   #measure(): void {
-    const { metrics, lease } = this.#resources;
+    const { metrics, lease, forkWatch } = this.#resources;
     const { session } = this.#sidecar;
     const node = session?.feeder.status;
     if (node !== undefined) {
@@ -69,6 +85,9 @@ export class Status {
     metrics.leaseEnd.set((lease.tracker?.endsAtMs() ?? 0) / 1_000);
     metrics.strayHead.set(session?.feeder.hasUnconfirmedHead === true ? 1 : 0);
     metrics.forkDiffers.set(session?.forkDifference === undefined ? 0 : 1);
+    for (const cause of CAUSES) metrics.cannotJudge.set({ cause }, session?.doubt?.cause === cause ? 1 : 0);
+    metrics.unknownFork.reset();
+    for (const { fork, outlook, time } of forkWatch.notices) metrics.unknownFork.set({ fork, outlook }, Number(time));
   }
 
   /** One sentence about what the sidecar is doing. */
@@ -91,16 +110,17 @@ export class Status {
       return `Waiting for settings that name a block to continue from: block ${head} was never confirmed.`;
     }
     if (feeder.hasUnconfirmedHead) {
-      return `op-node's newest block ${String(opNode.unsafe.number)} is not confirmed: rewind its execution client to ${head}.`;
+      return `op-node's newest block ${String(opNode.unsafe.number)} is not confirmed: rewind its execution client to ${head}, as the runbook's page CremaOpStrayHead describes.`;
     }
-    const isOffering = offers.inFlight > 0;
+    const { sequencer, referenceOnly } = this.#resources.config;
+    const isOffering = offers.inFlight > 0 && !referenceOnly;
     if (isOffering && refusal !== undefined) return `Waiting for another checker's signature: ${refusal}.`;
     if (isOffering) return `Confirming block ${String(confirmed.head.number + 1n)}.`;
     if (opNode.unsafe.number < confirmed.head.number) {
       return `op-node is catching up: it has block ${String(opNode.unsafe.number)} of ${head}.`;
     }
     if (this.#lacksSeat()) return "op-node may build blocks, but this sidecar's key is not in the chain's settings.";
-    return this.#resources.config.sequencer
+    return sequencer && !referenceOnly
       ? `Waiting for op-node to build the block after ${head}.`
       : `Following the chain at block ${head}.`;
   }

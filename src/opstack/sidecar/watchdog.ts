@@ -2,9 +2,12 @@ import { execFile } from "node:child_process";
 
 import type { Hash } from "../../base/crypto/hash.ts";
 import { GRACE_MS, type Problems } from "../../base/program/problems.ts";
-import { sleep, type Clock } from "../../base/runtime/clock.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
 import type { Logger } from "../../base/runtime/logger.ts";
+import { Notifier } from "../../base/runtime/notifier.ts";
+import { backoffMs, type Backoff } from "../../base/runtime/retry.ts";
 import { isAborted } from "../../base/runtime/timeLimit.ts";
+import type { References } from "../checks/references.ts";
 import type { Confirmed } from "./confirmed.ts";
 import type { Feeder } from "./feeder.ts";
 import type { Halt } from "./halt.ts";
@@ -15,9 +18,12 @@ import type { OpNode, SyncStatus } from "./opNode.ts";
 const POLL_MS = 500;
 /** A sequencer is restarted if a block is due and it has offered none for this long. */
 export const SILENCE_MS = 3_000;
-/** `admin_stopSequencer` can hang until op-node is restarted, which takes some time. */
+/** `admin_stopSequencer` can hang until an old op-node is restarted, which takes some time. */
 const RESTART_PAUSE_MS = 60_000;
 const COMMAND_TIMEOUT_MS = 60_000;
+/** op-node looks for the next L1 origin only when it starts a block, and its L1 node may be a few blocks behind. */
+const REBUILD_BACKOFF: Backoff = { firstMs: 100, maxMs: 4_000 };
+export const REBUILDS_MAX = 20;
 const CONTROLLING = "starting or stopping op-node's sequencer";
 
 export interface WatchdogPorts {
@@ -30,6 +36,7 @@ export interface WatchdogPorts {
   readonly blockTimeMs: number;
   readonly feeder: Feeder;
   readonly offers: Offers;
+  readonly references: References;
   readonly halt: Halt;
   readonly metrics: Metrics;
   /** Shell command that restarts op-node, if the operator has set one. */
@@ -44,6 +51,12 @@ export class Watchdog {
   /** When the current run of rejected blocks started. */
   #refusedMs: number | undefined;
   #head: Hash | undefined;
+  #isStopping = false;
+  readonly #stopping = new Notifier();
+  /** Whether op-node has offered a block since its sequencer was last stopped. */
+  #hasOffered = false;
+  /** The attempts to get a block with the next L1 origin on one parent. */
+  #rebuilds: { readonly parent: Hash; readonly count: number; readonly nextMs: number } | undefined;
 
   constructor(ports: WatchdogPorts) {
     this.#ports = ports;
@@ -52,7 +65,27 @@ export class Watchdog {
 
   /** Records that op-node offered a block. */
   heard(): void {
+    this.#hasOffered = true;
+    this.#resetSilence();
+  }
+
+  #resetSilence(): void {
     this.#heardMs = this.#ports.clock.monotonicMs();
+  }
+
+  /** op-node stops its sequencer at once if it is told that it is not the leader. Otherwise it waits until a block of its own is the head. */
+  get isStopping(): boolean {
+    return this.#isStopping;
+  }
+
+  /** Resolves to undefined if the sequencer has to stop first, which op-node cannot do while it waits for an answer. */
+  async unlessStopping<T>(answer: Promise<T>): Promise<T | undefined> {
+    const control = new AbortController();
+    try {
+      return await Promise.race([answer, this.#stopping.wait({ signal: control.signal }).then(() => undefined)]);
+    } finally {
+      control.abort();
+    }
   }
 
   /** Records that op-node's block was rejected. op-node keeps offering it until its sequencer is restarted. */
@@ -61,8 +94,9 @@ export class Watchdog {
   }
 
   async run(): Promise<void> {
-    const { clock, signal, problems } = this.#ports;
+    const { clock, signal, problems, references } = this.#ports;
     while (!isAborted(signal)) {
+      const since = references.outdated.count;
       try {
         await this.#poll();
         problems.worked(CONTROLLING);
@@ -70,7 +104,7 @@ export class Watchdog {
         // A start fails whenever a block arrives at the same moment.
         if (!isAborted(signal)) problems.failed(CONTROLLING, error, GRACE_MS);
       }
-      await sleep(clock, POLL_MS, signal);
+      await references.outdated.wait({ signal, since, timeout: { clock, ms: POLL_MS } });
     }
   }
 
@@ -87,23 +121,43 @@ export class Watchdog {
     if (!isActive) {
       if (!isAtHead) return;
       await opNode.startSequencer(at.unsafe.hash, signal);
-      this.heard();
+      this.#resetSilence();
       logger.info("started op-node's sequencer", { head: at.unsafe.number });
       return;
     }
+    if (isAtHead && this.#mustRebuild(at.unsafe.hash)) return this.#rebuild(at.unsafe.hash);
     if (this.#head !== at.unsafe.hash) this.#refusedMs = undefined;
     this.#head = at.unsafe.hash;
     const isRefused = clock.monotonicMs() - (this.#refusedMs ?? Infinity) > SILENCE_MS;
     const isOffering = offers.inFlight > 0;
-    if (isOffering) this.heard();
+    if (isOffering) this.#resetSilence();
     const isSilent = !isOffering && isAtHead && this.#isDue(at);
     if (!isSilent && !isRefused) return;
     const why = isRefused ? "its block was rejected" : "a block is overdue";
     logger.warn("op-node has to build another block; restarting its sequencer", { head: at.unsafe.number, why });
-    this.heard();
+    this.#resetSilence();
     this.#refusedMs = undefined;
     await this.#stop();
     metrics.restarts.inc();
+  }
+
+  #mustRebuild(parent: Hash): boolean {
+    const { references, clock } = this.#ports;
+    if (!this.#hasOffered || !references.isOutdated(parent)) return false;
+    const last = this.#rebuilds;
+    return last?.parent !== parent || (last.count < REBUILDS_MAX && clock.monotonicMs() >= last.nextMs);
+  }
+
+  /** DERIVE-8: op-node chooses the L1 origin when it starts a block, and starts a new one only after a stop. */
+  async #rebuild(parent: Hash): Promise<void> {
+    const { opNode, confirmed, metrics, clock, logger, signal } = this.#ports;
+    const count = this.#rebuilds?.parent === parent ? this.#rebuilds.count + 1 : 1;
+    this.#rebuilds = { parent, count, nextMs: clock.monotonicMs() + backoffMs(REBUILD_BACKOFF, count) };
+    logger.info("op-node has to build its block again, with the next L1 origin", { head: confirmed.head.number });
+    metrics.rebuilds.inc();
+    await this.#stop();
+    this.#resetSilence();
+    if (confirmed.head.hash === parent) await opNode.startSequencer(parent, signal);
   }
 
   /** Whether op-node's next block is long overdue. */
@@ -115,6 +169,9 @@ export class Watchdog {
 
   async #stop(): Promise<void> {
     const { opNode, signal, logger, clock, restartCommand } = this.#ports;
+    this.#isStopping = true;
+    this.#hasOffered = false;
+    this.#stopping.notify();
     try {
       await opNode.stopSequencer(signal);
     } catch (error) {
@@ -128,6 +185,8 @@ export class Watchdog {
       await run(restartCommand, signal).catch((failure: unknown) => {
         logger.error("the op-node restart command failed", { error: failure });
       });
+    } finally {
+      this.#isStopping = false;
     }
   }
 }

@@ -6,6 +6,8 @@ import { systemClock } from "../../../src/base/runtime/clock.ts";
 import type { BlockCheck, Verdict } from "../../../src/opstack/checks/blockCheck.ts";
 import { createBlockCheck } from "../../../src/opstack/checks/createBlockCheck.ts";
 import { RETRY_MS, RECHECK_MS } from "../../../src/opstack/checks/l1Blocks.ts";
+import { References } from "../../../src/opstack/checks/references.ts";
+import { parseRollupConfig } from "../../../src/opstack/checks/rollupConfig.ts";
 import { parsePayload } from "../../../src/opstack/payload.ts";
 import { readRecording, type Change, type Envelope } from "./recorded.ts";
 
@@ -46,7 +48,8 @@ function createCheck({
   return createBlockCheck({
     engine: recording.node("op-geth", engine),
     l1: recording.node("l1", l1),
-    rollup: { ...recording.rollup, ...rollup },
+    schedule: { config: parseRollupConfig({ ...recording.rollup, ...rollup }), interop: undefined },
+    references: new References(),
     confirmations: confirmations ?? CONFIRMATIONS,
     overlook,
     clock: {
@@ -185,7 +188,7 @@ describe("the block check", () => {
       createCheck({
         engine: (method, _, recorded) =>
           method.startsWith("engine_newPayload") ? { status, validationError: "no", latestValidHash: null } : recorded,
-        overlook: (_payload, { rule }) => rules.push(rule),
+        overlook: (_payload, verdict) => rules.push(verdict.kind === "invalid" ? verdict.rule : verdict.kind),
       });
     expect(await verdictOn(envelope, answering("VALID"))).toEqual(valid);
     expect(await verdictOn(envelope, answering("INVALID"))).toMatchObject({ kind: "invalid", rule: "execution" });
@@ -343,7 +346,7 @@ describe("the block check", () => {
     expect(await check.check(parsePayload(fjord.payload(17))!, AbortSignal.abort())).toMatchObject({ kind: "unknown" });
   });
 
-  it("has no verdict after an unknown fork activates, or before Ecotone", async () => {
+  it("has no verdict at an unknown fork without a reference block, or before Ecotone", async () => {
     const begin = Number(fjord.payload(17).executionPayload.timestamp);
     const check = (rollup: Record<string, unknown>): Promise<Verdict> =>
       verdictOn(fjord.payload(17), createCheck({ rollup }));

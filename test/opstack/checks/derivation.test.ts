@@ -5,7 +5,12 @@ import { toHash } from "../../../src/base/crypto/hash.ts";
 import { extraDataOf, configIn } from "../../../src/opstack/checks/extraData.ts";
 import { attributesIn, encodeAttributes } from "../../../src/opstack/checks/l1Attributes.ts";
 import { cancunBlobBaseFee, type L1Block } from "../../../src/opstack/checks/l1Blocks.ts";
-import { parseRollupConfig, RollupConfigError, unknownForks } from "../../../src/opstack/checks/rollupConfig.ts";
+import {
+  activeUnknownForks,
+  forksThatBegin,
+  parseRollupConfig,
+  RollupConfigError,
+} from "../../../src/opstack/checks/rollupConfig.ts";
 import { changesIn, CONFIG_UPDATE, type SystemConfig } from "../../../src/opstack/checks/systemConfig.ts";
 import { readRecording } from "./recorded.ts";
 
@@ -107,6 +112,7 @@ describe("system config events", () => {
       update(2, 1n << 64n),
       update(2, 1n, 2n),
       update(4, 8n),
+      update(4, 8n * U32),
       update(7, 1n << 16n),
       changesIn([CONFIG_UPDATE, `0x${word(1)}`, `0x${word(2)}`], `0x${word(32)}${word(32)}${word(1)}`),
       changesIn([CONFIG_UPDATE, `0x${word(0)}`, `0x${word(2)}`], `0x${word(32)}${word(32)}${word(1)}00`),
@@ -118,7 +124,20 @@ describe("system config events", () => {
 
 describe("the rollup config", () => {
   it("lists forks that this version does not know", () => {
-    expect(unknownForks(parseRollupConfig({ ...recorded, karst_time: 5, interop_time: null }))).toEqual(["karst"]);
+    const config = parseRollupConfig({ ...recorded, karst_time: 5, lagoon_time: 6, interop_time: null });
+    expect([5n, 6n].map((time) => activeUnknownForks(config, time))).toEqual([[], ["lagoon"]]);
+  });
+
+  it("sees nested forks, but leaves them out of the ones that the settings repeat", () => {
+    const nested = { base: { azul: 7, denim: null }, more: { next_time: 7 }, alt_da: { da_resolve_window: 7 } };
+    const config = parseRollupConfig({ ...recorded, ...nested, pectra_blob_schedule_time: 7 });
+    expect(forksThatBegin(config, 7n)).toEqual(["base.azul", "more.next"]);
+    expect([...config.forks.keys()].filter((fork) => fork.includes("."))).toEqual([]);
+  });
+
+  it("treats an ignored fork as unknown, and every later one too", () => {
+    const config = parseRollupConfig({ ...recorded, isthmus_time: 1, jovian_time: 2, karst_time: 3 }, ["jovian"]);
+    expect(activeUnknownForks(config, 3n)).toEqual(["jovian", "karst"]);
   });
 
   it("contains the initial system config, with oversized pre-Ecotone scalars clamped", () => {

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 
 import type { Hex } from "../../../src/base/codec/hex.ts";
-import type { Rpc } from "../../../src/base/http/rpcClient.ts";
+import { RpcRefusedError, type Rpc } from "../../../src/base/http/rpcClient.ts";
 
 /** A mutable payload in op-node's format. */
 export interface Envelope {
@@ -30,6 +30,17 @@ interface Answer {
   readonly result: unknown;
 }
 
+/** Like op-geth, this refuses a version of `engine_newPayload` that does not suit the block. Every block is valid. */
+function engineAnswer(method: string, [block]: readonly unknown[]): unknown {
+  if (method === "engine_exchangeCapabilities")
+    return [2, 3, 4, 5].map((version) => `engine_newPayloadV${String(version)}`);
+  if (!method.startsWith("engine_newPayload")) return undefined;
+  const isIsthmus = typeof block === "object" && block !== null && "withdrawalsRoot" in block;
+  if (!method.endsWith(isIsthmus ? "V4" : "V3"))
+    throw new RpcRefusedError(method, -38005, "Unsupported fork", undefined);
+  return { status: "VALID", latestValidHash: null, validationError: null };
+}
+
 export function readRecording(name: string): Recording {
   const text = readFileSync(new URL(`../recorded/${name}.jsonl`, import.meta.url), "utf8");
   const lines = text
@@ -51,9 +62,7 @@ export function readRecording(name: string): Recording {
     numbers: [...payloads.keys()],
     node: (to, change = (_method, _params, recorded) => recorded) => ({
       call: async (method, params) => {
-        const recorded = method.startsWith("engine_newPayload")
-          ? { status: "VALID", latestValidHash: null, validationError: null }
-          : structuredClone(answers.get(key(to, method, params)));
+        const recorded = engineAnswer(method, params) ?? structuredClone(answers.get(key(to, method, params)));
         const answer = await change(method, params, recorded);
         if (answer === undefined) throw new Error(`${to} has no answer to ${method} ${JSON.stringify(params)}`);
         return answer;

@@ -55,6 +55,6 @@ it("rechecks after a while because L1 can reorg, and backs off when a check fail
   isFailing = true;
   const third = judge.judge(payload, signal);
   await scheduler.run(2 * VERDICT_AGE_MS_MAX);
-  expect(await third).toEqual({ kind: "unknown", reason: "a bug" });
+  expect(await third).toMatchObject({ kind: "unknown", reason: "a bug" });
   expect(checks).toBeLessThan(20);
 });
