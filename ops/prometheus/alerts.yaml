@@ -374,6 +374,26 @@ groups:
         annotations:
           summary: "an op-node and the chain's settings disagree about a fork"
           runbook_url: http://127.0.0.1:8080/runbook/CremaOpForkDiffers
+      - alert: CremaOpUnknownFork
+        expr: >-
+          crema_op_unknown_fork_timestamp_seconds >= 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "the chain has a fork scheduled that a sidecar cannot check by itself ({{ $labels.fork }}: {{ $labels.outlook }})"
+          runbook_url: http://127.0.0.1:8080/runbook/CremaOpUnknownFork
+      - alert: CremaOpCannotJudge
+        expr: >-
+          crema_op_cannot_judge == 1
+          or increase(crema_op_unjudged_blocks_total{cause=~"reference|interop|format|settings"}[10m]) > 0
+          or increase(crema_op_unjudged_blocks_total[10m]) > 10
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "a sidecar cannot tell whether a block is valid (cause: {{ $labels.cause }})"
+          runbook_url: http://127.0.0.1:8080/runbook/CremaOpCannotJudge
       - alert: CremaOpCheckerRefuses
         expr: >-
           sum by (checker) (increase(crema_op_checks_refused_total[10m])) > 30
@@ -401,6 +421,24 @@ groups:
         annotations:
           summary: "Crema is slow to accept the chain's blocks"
           runbook_url: http://127.0.0.1:8080/runbook/CremaOpNotTaken
+      - alert: CremaOpFlashblocksDown
+        expr: >-
+          crema_op_flashblocks_connected == 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "a sidecar cannot reach its sequencer's Flashblocks stream"
+          runbook_url: http://127.0.0.1:8080/runbook/CremaOpFlashblocksDown
+      - alert: CremaOpFlashblocksVoided
+        expr: >-
+          increase(crema_op_flashblocks_blocks_total{result="voided"}[10m]) > 2
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "subblocks that users have seen were not confirmed"
+          runbook_url: http://127.0.0.1:8080/runbook/CremaOpFlashblocksVoided
       - alert: CremaOpLeaseEnding
         expr: >-
           (crema_op_lease_end_timestamp_seconds > 0) - time() < 3 * 86400

@@ -20,6 +20,7 @@ import type { NodeProblem } from "../../src/node/health/problems.ts";
 import { createConsensusMetrics, measuredSigner } from "../../src/node/metrics/consensusMetrics.ts";
 import { registerNodeMetrics } from "../../src/node/metrics/nodeMetrics.ts";
 import { createMetrics as createSignerMetrics, type Metrics as SignerMetrics } from "../../src/opstack/bond/metrics.ts";
+import { createFlashblocksMetrics, type FlashblocksMetrics } from "../../src/opstack/flashblocks/metrics.ts";
 import {
   createMetrics as createSidecarMetrics,
   type Metrics as SidecarMetrics,
@@ -84,6 +85,7 @@ type Outcome = "signed" | "below-floor";
 interface Network {
   readonly bond: SignerMetrics;
   readonly sidecar: SidecarMetrics;
+  readonly flashblocks: FlashblocksMetrics;
   readonly relayer: Metrics;
   readonly observe: EngineObserver;
   readonly sign: (outcome: Outcome) => Promise<unknown>;
@@ -190,6 +192,23 @@ const FAULTS: readonly (readonly [alert: string, what: string, fault: Fault, oth
   ["CremaOpHalted", "a confirmed block is wrong", { event: ({ sidecar }) => sidecar.halted.set(1) }],
   ["CremaOpStrayHead", "op-node ran without its sidecar", { event: ({ sidecar }) => sidecar.strayHead.set(1) }],
   ["CremaOpForkDiffers", "op-node was not updated", { event: ({ sidecar }) => sidecar.forkDiffers.set(1) }],
+  [
+    "CremaOpUnknownFork",
+    "Lagoon is scheduled",
+    { event: ({ sidecar }) => sidecar.unknownFork.set({ fork: "lagoon", outlook: "needs-reference" }, 1_799_625_600) },
+  ],
+  ["CremaOpCannotJudge", "L1 is down", { event: ({ sidecar }) => sidecar.cannotJudge.set({ cause: "l1" }, 1) }],
+  [
+    "CremaOpCannotJudge",
+    "a follower has no reference block",
+    { event: ({ sidecar }) => sidecar.unjudged.inc({ cause: "reference" }) },
+  ],
+  ["CremaOpFlashblocksDown", "the builder is down", { event: ({ flashblocks }) => flashblocks.connected.set(0) }],
+  [
+    "CremaOpFlashblocksVoided",
+    "standbys keep overtaking the stream",
+    { event: ({ flashblocks }) => flashblocks.blocks.inc({ result: "voided" }) },
+  ],
   [
     "CremaOpCheckerRefuses",
     "a checker is down",
@@ -372,13 +391,15 @@ function relayer(clock: ManualClock, now: () => Situation) {
 /** Simulates a sidecar's metrics. */
 function sidecar(clock: ManualClock, now: () => Situation) {
   const metrics = createSidecarMetrics();
+  const flashblocks = createFlashblocksMetrics(metrics.registry);
+  flashblocks.connected.set(1);
   const live = (): void => {
     const { confirms, reachesL1, leaseHoursLeft } = now();
     metrics.leaseEnd.set(clock.wallMs() / 1_000 + leaseHoursLeft * 3_600);
     if (confirms) metrics.confirmedTimestamp.set(clock.wallMs() / 1_000);
     if (reachesL1) metrics.safeTimestamp.set(clock.wallMs() / 1_000);
   };
-  return { metrics, live };
+  return { metrics, flashblocks, live };
 }
 
 /** Simulates a network minute by minute, with one machine per validator process. */
@@ -404,7 +425,8 @@ async function live(
     beside.live();
     if (now().signerReads) bond.cremaTimestamp.set(clock.wallMs() / 1_000);
     bond.waitingSeconds.set(now().signerWaitsSeconds);
-    if (minute >= BEGIN) event({ bond, sidecar: beside.metrics, relayer: ours.metrics, observe, sign });
+    if (minute >= BEGIN)
+      event({ bond, sidecar: beside.metrics, flashblocks: beside.flashblocks, relayer: ours.metrics, observe, sign });
     await scrapes.take(minute, "relayer", ours.metrics.registry, now().relayerAnswers);
     for (const [i, { registry }] of validators.entries()) {
       await scrapes.take(minute, `validator-${String(i)}`, registry, situations[i]?.gatewayAnswers === true);

@@ -18,6 +18,7 @@ import { NODE_PROBLEMS } from "../../src/node/health/problems.ts";
 import { createConsensusMetrics, measuredSigner } from "../../src/node/metrics/consensusMetrics.ts";
 import { registerNodeMetrics } from "../../src/node/metrics/nodeMetrics.ts";
 import { createMetrics as createSignerMetrics } from "../../src/opstack/bond/metrics.ts";
+import { createFlashblocksMetrics } from "../../src/opstack/flashblocks/metrics.ts";
 import { createMetrics as createSidecarMetrics } from "../../src/opstack/sidecar/metrics.ts";
 import { metricsOf } from "./promql.ts";
 
@@ -101,6 +102,7 @@ function validatorRegistry(): Registry {
 function sidecarRegistry(): Registry {
   const metrics = createSidecarMetrics();
   metrics.refusals.inc({ checker: "other" }, 0);
+  createFlashblocksMetrics(metrics.registry);
   return metrics.registry;
 }
 

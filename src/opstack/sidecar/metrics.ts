@@ -1,6 +1,7 @@
 import { Counter, Gauge, Histogram, Registry } from "@prometheus-io/client";
 
 import { measureProcess } from "../../base/runtime/processMetrics.ts";
+import { CAUSES } from "../checks/blockCheck.ts";
 
 const SECONDS_BUCKETS = [0.01, 0.025, 0.05, 0.1, 0.2, 0.3, 0.5, 1, 2, 5, 10, 30];
 
@@ -12,7 +13,7 @@ export function createMetrics() {
     new Gauge({ name: `crema_op_${name}`, help, labelNames, registers });
   const counter = <L extends string>(name: string, help: string, labelNames: readonly L[] = []): Counter<L> =>
     new Counter({ name: `crema_op_${name}`, help, labelNames, registers });
-  return {
+  const metrics = {
     registry,
     confirmSeconds: new Histogram({
       name: "crema_op_confirm_seconds",
@@ -59,6 +60,9 @@ export function createMetrics() {
     posted: counter("posted_payloads_total", "Blocks sent to op-node"),
     refusals: counter("checks_refused_total", "Blocks that a checker did not sign", ["checker"]),
   };
+  // Prometheus ignores the first increase of a new series.
+  for (const cause of CAUSES) metrics.unjudged.inc({ cause }, 0);
+  return metrics;
 }
 
 export type Metrics = ReturnType<typeof createMetrics>;
