@@ -12,9 +12,12 @@ interface Recorded {
   readonly response: { readonly error?: { readonly message: string } };
 }
 
-const recorded = readFileSync(new URL("../recorded/conductor-calls.jsonl", import.meta.url), "utf8")
-  .trim()
-  .split("\n")
+const recorded = ["conductor-calls.jsonl", "conductor-calls-karst.jsonl"]
+  .flatMap((name) =>
+    readFileSync(new URL(`../recorded/${name}`, import.meta.url), "utf8")
+      .trim()
+      .split("\n"),
+  )
   .map((line) => JSON.parse(line) as Recorded);
 
 type Changes = Partial<ConductorPorts["sidecar"] & ConductorPorts["status"]>;
