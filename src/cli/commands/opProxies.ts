@@ -17,6 +17,6 @@ export function addOpTags(program: Command): void {
   const group = program.command("op-tags").description("tell wallets which block of an OP Stack chain is confirmed");
   const command = group
     .command("run")
-    .description("proxy calls to op-geth, replacing block tags with the confirmed block");
+    .description("proxy calls to the execution client, replacing block tags with the confirmed block");
   addSettings(command, TAGS_FIELDS).action(lazy(async () => (await import("../opStack/proxies.ts")).serveTags));
 }

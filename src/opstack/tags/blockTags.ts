@@ -13,6 +13,13 @@ const PLACES: ReadonlyMap<string, number> = new Map([
   ["eth_getUncleByBlockNumberAndIndex", 0],
   ["eth_getTransactionByBlockNumberAndIndex", 0],
   ["eth_getRawTransactionByBlockNumberAndIndex", 0],
+  ["eth_getBlockAccessList", 0],
+  ["eth_getBlockAccessListByBlockNumber", 0],
+  ["eth_getBlockAccessListRaw", 0],
+  ["eth_getAccount", 1],
+  ["eth_getAccountInfo", 1],
+  ["eth_getMultiProof", 1],
+  ["eth_getStorageValues", 1],
   ["eth_getBalance", 1],
   ["eth_getCode", 1],
   ["eth_getTransactionCount", 1],
@@ -32,19 +39,25 @@ const RANGES: ReadonlySet<string> = new Set(["eth_getLogs", "eth_newFilter"]);
 export function withoutTags(call: Call, tags: ReadonlySet<string>, number: bigint): Call {
   const { method, params } = call;
   const hex = `0x${number.toString(16)}`;
-  const place = PLACES.get(method);
-  const changed =
-    place === undefined
-      ? RANGES.has(method)
-        ? [rangeWithout(params[0], tags, hex), ...params.slice(1)]
-        : params
-      : withPlace(params, place, tags, hex);
+  const changed = paramsWithout(call, tags, hex);
   return changed.every((value, index) => value === params[index]) ? call : { method, params: changed };
 }
 
 /** Whether the response to a call depends on one of the tags. */
 export function usesTags(call: Call, tags: ReadonlySet<string>): boolean {
   return (call.method === "eth_blockNumber" && tags.has("latest")) || withoutTags(call, tags, 0n) !== call;
+}
+
+function paramsWithout({ method, params }: Call, tags: ReadonlySet<string>, hex: string): readonly unknown[] {
+  const place = PLACES.get(method);
+  if (place !== undefined) return withPlace(params, place, tags, hex);
+  const [first, second] = params;
+  if (RANGES.has(method)) return [rangeWithout(first, tags, hex), ...params.slice(1)];
+  if (method !== "eth_callMany" || params.length === 0) return params;
+  // op-reth's method names its block in an object, in which it may be missing.
+  const context = { blockNumber: undefined, ...(typeof second === "object" && second) };
+  const changed = blockWithout(context, tags, hex);
+  return changed === context ? params : [first, changed, ...params.slice(2)];
 }
 
 function withPlace(
@@ -65,7 +78,8 @@ function blockWithout(value: unknown, tags: ReadonlySet<string>, hex: string): u
     return blockNumber === value.blockNumber ? value : { ...value, blockNumber };
   }
   const tag = value === undefined || value === null ? "latest" : value;
-  return typeof tag === "string" && tags.has(tag) ? hex : value;
+  // Clients do not all insist on lower case.
+  return typeof tag === "string" && tags.has(tag.toLowerCase()) ? hex : value;
 }
 
 function rangeWithout(value: unknown, tags: ReadonlySet<string>, hex: string): unknown {

@@ -5,10 +5,14 @@ import { BLOCK_TAGS } from "./blockTags.ts";
 
 /** Settings of `crema op-tags run`. Each can be set by flag, environment variable or configuration file. */
 export const TAGS_FIELDS = {
-  gethUrl: { env: "CREMA_OP_GETH_URL", description: "public RPC URL of op-geth (--http.port)", parse: httpUrl },
+  gethUrl: {
+    env: "CREMA_OP_GETH_URL",
+    description: "public RPC URL of op-reth or op-geth (--http.port)",
+    parse: httpUrl,
+  },
   sidecarUrl: {
     env: "CREMA_OP_SIDECAR_URL",
-    description: "URL of the sidecar that runs next to op-geth and reports the confirmed block",
+    description: "URL of the sidecar that runs next to the execution client and reports the confirmed block",
     parse: httpUrl,
   },
   tags: {

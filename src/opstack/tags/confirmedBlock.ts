@@ -18,7 +18,7 @@ export interface ConfirmedBlockPorts {
 
 /** Minimum interval between requests to the sidecar. */
 const AGE_MAX_MS = 200;
-/** How long the last known block is used while the sidecar does not respond, or op-geth is behind. */
+/** How long the last known block is used while the sidecar does not respond, or the client is behind. */
 const STALE_MS = 30_000;
 const TIMEOUT_MS = 2_000;
 const SIDECAR = "the sidecar (sidecarUrl)";
@@ -38,7 +38,7 @@ const statusSchema = z.looseObject({
 });
 const blockSchema = z.looseObject({ hash }).nullable();
 
-/** The newest confirmed block that this op-geth has. */
+/** The newest confirmed block that this execution client has. */
 export class ConfirmedBlock {
   readonly #ports: ConfirmedBlockPorts;
   #known: { readonly block: BlockId; readonly atMs: number } | undefined;
@@ -60,7 +60,7 @@ export class ConfirmedBlock {
   async failing(): Promise<readonly string[]> {
     const block = await this.#current();
     const parts = [SIDECAR, GETH].filter((part) => this.#ports.problems.has(part));
-    // Otherwise, op-geth lacks the block, and its grace period has not ended yet.
+    // Otherwise, the client lacks the block, and its grace period has not ended yet.
     return parts.length > 0 || block !== undefined ? parts : [GETH];
   }
 
@@ -83,7 +83,7 @@ export class ConfirmedBlock {
       const params = [`0x${head.number.toString(16)}`, false];
       const own = await callFor(geth, blockSchema, "eth_getBlockByNumber", params, { timeoutMs: TIMEOUT_MS });
       if (own?.hash !== head.hash) {
-        // op-geth gets each block a moment after the sidecar.
+        // The client gets each block a moment after the sidecar.
         problems.failed(GETH, `it does not have the confirmed block ${String(head.number)}`, GRACE_MS);
         return;
       }

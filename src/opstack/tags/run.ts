@@ -12,7 +12,7 @@ import type { TagsConfig } from "./config.ts";
 import { ConfirmedBlock } from "./confirmedBlock.ts";
 import { createTagsHandler } from "./tagsHandler.ts";
 
-/** Serves op-geth's interface, with certain block tags replaced by the confirmed block, until the signal aborts. */
+/** Serves the execution client's interface, with certain block tags replaced by the confirmed block, until the signal aborts. */
 export async function runTags(config: TagsConfig, log: Logger, signal: AbortSignal): Promise<void> {
   const { host, port, sidecarUrl } = config;
   const clock = systemClock;

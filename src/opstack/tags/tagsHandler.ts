@@ -3,6 +3,9 @@ import { CallError, METHOD_NOT_FOUND, type Handler } from "../rpcServer.ts";
 import { usesTags, withoutTags, type BlockTag } from "./blockTags.ts";
 import type { ConfirmedBlock } from "./confirmedBlock.ts";
 
+/** Signed transactions are passed on to the execution client. */
+const SENDING: ReadonlySet<string> = new Set(["eth_sendRawTransaction", "eth_sendRawTransactionSync"]);
+
 /** Serves `crema_confirmedBlock`, and replaces the given tags with the confirmed block in all other calls. */
 export function createTagsHandler(confirmed: Pick<ConfirmedBlock, "get">, tags: ReadonlySet<BlockTag>): Handler {
   return async (call) => {
@@ -10,8 +13,7 @@ export function createTagsHandler(confirmed: Pick<ConfirmedBlock, "get">, tags: 
       const { number, hash } = await confirmed.get();
       return { result: { number: `0x${number.toString(16)}`, hash } };
     }
-    // Transactions are passed on to op-geth.
-    if (!isPublic(call.method) && call.method !== "eth_sendRawTransaction") {
+    if (!isPublic(call.method) && !SENDING.has(call.method)) {
       throw new CallError(METHOD_NOT_FOUND, `the method ${call.method} does not exist/is not available`);
     }
     if (!usesTags(call, tags)) return call;

@@ -29,6 +29,9 @@ describe("block tags", () => {
       (name) => [name, at1] as const,
     ),
     ...["eth_getStorageAt", "eth_getProof"].map((name) => [name, at2] as const),
+    ...["", "ByBlockNumber", "Raw"].map((end) => [`eth_getBlockAccessList${end}`, at0] as const),
+    ...["Account", "AccountInfo", "MultiProof", "StorageValues"].map((end) => [`eth_get${end}`, at1] as const),
+    ["eth_callMany", (tag) => [[], { blockNumber: tag, transactionIndex: 1 }, {}]],
     ["eth_getLogs", (tag) => [{ fromBlock: tag, toBlock: "0x5", topics: [] }]],
     ["eth_newFilter", (tag) => [{ fromBlock: "0x5", toBlock: tag }]],
   ];
@@ -57,6 +60,8 @@ describe("block tags", () => {
     expect(change("eth_call", { to: "0x1" })).toEqual([{ to: "0x1" }, "0x64"]);
     expect(change("eth_call", { to: "0x1" }, null)).toEqual([{ to: "0x1" }, "0x64"]);
     expect(change("eth_getBalance", "0x1", { blockNumber: "latest" })).toEqual(["0x1", { blockNumber: "0x64" }]);
+    expect(change("eth_getCode", "0x1", "Latest")).toEqual(["0x1", "0x64"]);
+    expect(change("eth_callMany", [])).toEqual([[], { blockNumber: "0x64" }]);
     expect(change("eth_getLogs", { address: "0x1" })).toEqual([{ address: "0x1", fromBlock: "0x64", toBlock: "0x64" }]);
     expect(change("eth_getLogs", { blockHash: hash })).toEqual([{ blockHash: hash }]);
     expect(change("eth_getBlockByNumber")).toEqual([]);
