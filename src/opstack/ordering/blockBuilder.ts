@@ -1,18 +1,31 @@
 import * as z from "zod";
 
+import { fromHex } from "../../base/codec/hex.ts";
 import { quantity64 } from "../../base/codec/schemas.ts";
-import { toHash, type Hash } from "../../base/crypto/hash.ts";
-import { callFor, RpcRefusedError } from "../../base/http/rpcClient.ts";
-import { keepNewest } from "../../base/runtime/keepNewest.ts";
+import { keccakHash, type Hash } from "../../base/crypto/hash.ts";
+import { callFor, type RpcClient } from "../../base/http/rpcClient.ts";
+import type { Clock } from "../../base/runtime/clock.ts";
+import { setNewest } from "../../base/runtime/keepNewest.ts";
 import type { Logger } from "../../base/runtime/logger.ts";
-import { isDeposit } from "../checks/derivation.ts";
-import { hash, hex, parsePayload, type Payload } from "../payload.ts";
-import { CallError } from "../rpcServer.ts";
-import { fill, inOrder, type Candidate } from "./order.ts";
-import { pendingFor, type Pending, type PendingPorts } from "./pending.ts";
-import { termsOf, type Terms } from "./terms.ts";
+import { aborted, withTimeout } from "../../base/runtime/timeLimit.ts";
+import { hash, hex, type Payload } from "../payload.ts";
+import { CallError, SERVER_ERROR } from "../rpcServer.ts";
+import { AccountReader, authoritiesOf } from "./accounts.ts";
+import { createValidator } from "./engineCalls.ts";
+import type { NamespaceReader } from "./namespaceReader.ts";
+import type { NamespaceWindow } from "./namespaceWindow.ts";
+import { isOverdue, WAIT_MS, type Candidate } from "./order.ts";
+import { candidatesIn, choiceFrom } from "./pending.ts";
+import { longestPrefix } from "./search.ts";
+import { select, type Choice, type Selection } from "./selection.ts";
+import { termsOf } from "./terms.ts";
+import { NO_BLOCK, startedSchema, Trials, type TrialPorts } from "./trials.ts";
 
-export interface BlockBuilderPorts extends PendingPorts {
+export interface BlockBuilderPorts {
+  /** The execution client's authenticated port. */
+  readonly engine: RpcClient;
+  readonly reader: Pick<NamespaceReader, "windowFor">;
+  readonly clock: Clock;
   readonly logger: Logger;
 }
 
@@ -27,37 +40,41 @@ const attributesSchema = z.looseObject({
   transactions: z.array(hex).default([]),
   noTxPool: z.boolean().default(false),
 });
-const stateSchema = z.looseObject({ headBlockHash: hash });
-const startedSchema = z.looseObject({ payloadId: z.string().nullable() });
+const stateSchema = z.looseObject({ headBlockHash: hash, safeBlockHash: z.unknown().optional() });
 
+/** A block that op-node wants to sequence. */
 interface Job {
   readonly call: EngineCall;
+  readonly parent: Hash;
   readonly attributes: z.output<typeof attributesSchema>;
   /** The cached block. op-node fetches a block again if it is not confirmed immediately, and must get the same one. */
-  built: Promise<unknown> | undefined;
+  built: Promise<Payload> | undefined;
+  isDelivered: boolean;
 }
 
 /** Maximum number of cached build jobs, the same as in op-geth. */
 export const JOBS_MAX = 10;
 const UNKNOWN_PAYLOAD = -38_001;
-const INVALID_ATTRIBUTES = -38_003;
-/** Maximum number of transactions per block that op-geth may reject even though they follow the ordering rules. */
-const REFUSALS_MAX = 16;
 
-const refusalSchema = z.object({ err: z.string() });
-/** op-geth's message about a transaction that it cannot execute. */
-const REFUSED = /failed to force-include tx: (0x[0-9a-f]{64}) .*?err: (.*)/s;
-const NO_GAS_LEFT = "gas limit reached";
-
-/** Makes op-geth build blocks from the transactions in the namespace instead of its own pool. */
+/** Makes the execution client build blocks from the transactions in the namespace instead of its own pool. */
 export class BlockBuilder {
   readonly #ports: BlockBuilderPorts;
-  /** By payload id. Undefined for a block that comes from derivation. */
-  readonly #jobs = new Map<string, Job | undefined>();
-  #state: z.output<typeof stateSchema> | undefined;
+  readonly #accounts: AccountReader;
+  readonly #isValid: TrialPorts["isValid"];
+  /** By payload id. */
+  readonly #jobs = new Map<string, Job>();
+  /** The client's ids of blocks that are passed through: those from derivation, and a checker's trials. */
+  readonly #passing = new Map<string, string>();
+  #head: Hash | undefined;
+  /** What the execution client refused in the last block. */
+  #suspects: ReadonlySet<Hash> = new Set();
+  /** How often op-node has fetched a block with this parent. */
+  #fetches: { readonly parent: Hash; readonly count: number } | undefined;
 
   constructor(ports: BlockBuilderPorts) {
     this.#ports = ports;
+    this.#accounts = new AccountReader(ports.engine);
+    this.#isValid = createValidator(ports.engine);
   }
 
   /**
@@ -66,105 +83,119 @@ export class BlockBuilder {
    */
   async begin(call: EngineCall, signal: AbortSignal): Promise<unknown> {
     const { engine } = this.#ports;
-    const [state, wanted] = call.params;
-    this.#state = stateSchema.safeParse(state).data ?? this.#state;
+    const [given, wanted, ...more] = call.params;
+    const { data: state } = stateSchema.safeParse(given);
     const { data: attributes } = attributesSchema.safeParse(wanted);
-    if (attributes === undefined) return engine.call(call.method, call.params, { signal });
-    const isSequenced = !attributes.noTxPool;
-    const params = isSequenced ? [state, { ...attributesIn(wanted), noTxPool: true }] : call.params;
+    const isTrial = state?.safeBlockHash === NO_BLOCK && attributes?.noTxPool === true;
+    if (!isTrial) this.#head = state?.headBlockHash ?? this.#head;
+    if (state === undefined || attributes === undefined) return engine.call(call.method, call.params, { signal });
+    const parent = state.headBlockHash;
+    const known = isTrial ? this.#attributesAfter(parent) : {};
+    const params = [given, { ...known, ...fieldsIn(wanted), noTxPool: true }, ...more];
     const started = await callFor(engine, startedSchema, call.method, params, { signal });
-    if (started.payloadId !== null) {
-      this.#remember(started.payloadId, isSequenced ? { call, attributes, built: undefined } : undefined);
+    const { payloadId: id } = started;
+    if (typeof id !== "string") return started;
+    if (attributes.noTxPool) {
+      // The block of deposits has the same id whoever asks for it, but only op-node's job may get more transactions.
+      const alias = this.#jobs.has(id) ? keccakHash(fromHex(id)).slice(0, id.length) : id;
+      setNewest(this.#passing, alias, id, JOBS_MAX);
+      return { ...started, payloadId: alias };
+    }
+    if (this.#jobs.get(id)?.isDelivered !== false) {
+      setNewest(this.#jobs, id, { call, parent, attributes, built: undefined, isDelivered: false }, JOBS_MAX);
     }
     return started;
   }
 
   /** `engine_getPayload` */
   async fetch(call: EngineCall, signal: AbortSignal): Promise<unknown> {
+    const { engine, reader, logger } = this.#ports;
     const id = String(call.params[0]);
-    // After a restart, the block is unknown. This error makes op-node start again.
-    if (!this.#jobs.has(id)) throw new CallError(UNKNOWN_PAYLOAD, "Unknown payload");
     const job = this.#jobs.get(id);
-    const { engine } = this.#ports;
-    if (job === undefined) return engine.call(call.method, call.params, { signal });
-    job.built ??= this.#build(job, call, signal);
-    try {
-      return await job.built;
-    } catch (error) {
+    if (job === undefined) {
+      const own = this.#passing.get(id);
+      // After a restart, the block is unknown. This error makes op-node start again.
+      if (own === undefined) throw unknownPayload();
+      return engine.call(call.method, [own, ...call.params.slice(1)], { signal });
+    }
+    const trials = this.#trialsFor(job, call.method);
+    const count = this.#fetches?.parent === job.parent ? this.#fetches.count + 1 : 1;
+    this.#fetches = { parent: job.parent, count };
+    const window = await reader.windowFor(job.attributes, signal);
+    if (isOverdue(job.attributes, window.readToMs) && count % 2 === 0) {
+      logger.error("the block is a minute overdue; offering one with only its deposits", { parent: job.parent });
+      return (await trials.block([], signal)).envelope;
+    }
+    // The work outlives this call, so that a slow block is ready when op-node asks again.
+    job.built ??= this.#buildInTime(trials, window).catch((error: unknown) => {
       job.built = undefined;
       throw error;
-    }
+    });
+    const payload = await Promise.race([job.built, aborted(signal)]);
+    if (payload === undefined) throw signal.reason;
+    job.isDelivered = true;
+    return payload.envelope;
   }
 
-  #remember(id: string, job: Job | undefined): void {
-    if (this.#jobs.has(id)) return;
-    this.#jobs.set(id, job);
-    keepNewest(this.#jobs, JOBS_MAX);
+  /** op-node's own attributes, which may have fields of a fork that a checker does not know. */
+  #attributesAfter(parent: Hash): object {
+    return fieldsIn([...this.#jobs.values()].findLast((job) => job.parent === parent)?.call.params[1]);
   }
 
-  async #build(job: Job, call: EngineCall, signal: AbortSignal): Promise<unknown> {
-    const { engine, logger } = this.#ports;
-    const deposits = await engine.call(call.method, call.params, { signal });
-    const payload = parsePayload(deposits);
-    const terms = payload && termsOf(payload);
-    if (payload === undefined || terms === undefined) {
-      logger.error("the committee cannot order this block: its L1 attributes are missing or in an unknown format");
-      return deposits;
-    }
-    const pending = await pendingFor(this.#ports, payload.parent, terms, signal);
-    const id = await this.#start(job, payload, { ...pending, terms }, signal);
-    return id === undefined ? deposits : engine.call(call.method, [id], { signal });
+  #trialsFor({ call, parent, attributes: { transactions } }: Job, fetch: string): Trials {
+    const [, wanted, ...moreParams] = call.params;
+    const guard = (): void => {
+      // op-node has moved on, perhaps to another branch, and a trial would take the client back.
+      if (this.#head !== parent) throw unknownPayload();
+    };
+    return new Trials(
+      { engine: this.#ports.engine, guard, isValid: this.#isValid },
+      { parent, attributes: { ...fieldsIn(wanted), transactions }, methods: { start: call.method, fetch }, moreParams },
+    );
   }
 
-  /** Makes op-geth build a block with as many transactions as possible. Undefined if there are none. */
-  async #start(job: Job, { parent }: Payload, choice: Choice, signal: AbortSignal): Promise<string | undefined> {
-    const { engine, logger } = this.#ports;
-    const refused = new Set<Hash>();
-    const begun = job.attributes.transactions.filter(isDeposit);
-    let chosen = choose(choice, refused);
-    // Stop if op-node has moved on to a newer block, or this would rewind op-geth's head.
-    while (chosen.length > 0 && this.#state?.headBlockHash === parent) {
-      const transactions = [...begun, ...chosen.map(({ bytes }) => bytes)];
-      const attributes = { ...attributesIn(job.call.params[1]), noTxPool: true, transactions };
-      try {
-        const { payloadId } = await callFor(engine, startedSchema, job.call.method, [this.#state, attributes], {
-          signal,
-        });
-        return payloadId ?? undefined;
-      } catch (error) {
-        const refusal = refusalIn(error);
-        const place = chosen.findIndex((candidate) => candidate.hash === refusal?.transaction);
-        if (refusal === undefined || place === -1) throw error;
-        if (refusal.reason.startsWith(NO_GAS_LEFT) || refused.size >= REFUSALS_MAX) {
-          chosen = chosen.slice(0, place);
-          continue;
-        }
-        logger.error("op-geth rejected a transaction that follows the ordering rules; is there a new fork?", {
-          ...refusal,
-        });
-        refused.add(refusal.transaction);
-        chosen = choose(choice, refused);
-      }
+  #buildInTime(trials: Trials, window: NamespaceWindow): Promise<Payload> {
+    const error = (): Error => new CallError(SERVER_ERROR, "the block could not be built within a minute");
+    const limit = { clock: this.#ports.clock, ms: Number(WAIT_MS), error };
+    return withTimeout(limit, (signal) => this.#build(trials, window, signal));
+  }
+
+  async #build(trials: Trials, window: NamespaceWindow, signal: AbortSignal): Promise<Payload> {
+    const terms = termsOf(await trials.block([], signal));
+    const choice = await choiceFrom({ window, reader: this.#accounts }, candidatesIn(window, terms), terms, signal);
+    let selection = await this.#select(choice, trials, "builds", signal);
+    // Executing every trial a second time is slow, and makes no difference if the result is valid.
+    if (selection.taken.length > 0 && !(await trials.passes(selection.taken, signal))) {
+      selection = await this.#select(choice, trials, "passes", signal);
     }
-    return undefined;
+    const { taken, refused, isFlooded } = selection;
+    const { logger } = this.#ports;
+    this.#suspects = new Set(refused.map((candidate) => candidate.hash));
+    const details = { parent: terms.parent, refused: [...this.#suspects].join(",") };
+    if (isFlooded) logger.warn("the execution client refused many transactions, so ordinary calls go first", details);
+    else if (refused.length > 0) logger.debug("the execution client refused transactions", details);
+    return trials.block(taken, signal);
+  }
+
+  #select(choice: Choice, trials: Trials, test: "builds" | "passes", signal: AbortSignal): Promise<Selection> {
+    const usage = (list: readonly Candidate[]) => trials.usage(list, signal);
+    const probe = {
+      passes: (list: readonly Candidate[]) => trials[test](list, signal),
+      gasLeft: async (list: readonly Candidate[]) => choice.terms.gasLimit - (await usage(list)).gasUsed,
+      isSuspect: (candidate: Candidate) => this.#suspects.has(candidate.hash),
+    };
+    return select(choice, {
+      usage,
+      accepted: (taken, wanted) => longestPrefix(probe, taken, wanted),
+      authorities: (taken) => authoritiesOf(this.#ports.engine, taken, signal),
+    });
   }
 }
 
-interface Choice extends Pending {
-  readonly terms: Terms;
+function unknownPayload(): CallError {
+  return new CallError(UNKNOWN_PAYLOAD, "Unknown payload");
 }
 
-function choose({ candidates, accounts, terms }: Choice, refused: ReadonlySet<Hash>): readonly Candidate[] {
-  const left = candidates.filter((candidate) => !refused.has(candidate.hash));
-  return fill(inOrder(left, accounts, terms), terms);
-}
-
-function attributesIn(wanted: unknown): object {
+function fieldsIn(wanted: unknown): object {
   return typeof wanted === "object" && wanted !== null ? wanted : {};
-}
-
-function refusalIn(error: unknown): { readonly transaction: Hash; readonly reason: string } | undefined {
-  if (!(error instanceof RpcRefusedError) || error.code !== INVALID_ATTRIBUTES) return undefined;
-  const [, transaction, reason = ""] = REFUSED.exec(refusalSchema.safeParse(error.data).data?.err ?? "") ?? [];
-  return transaction === undefined ? undefined : { transaction: toHash(transaction), reason };
 }

@@ -4,7 +4,11 @@ import { LEASE_RELATION, SHARED_FIELDS } from "../../base/program/sharedSettings
 
 /** Settings of `crema op-order run`. Each can be set by flag, environment variable or configuration file. */
 export const ORDERING_FIELDS = {
-  gethUrl: { env: "CREMA_OP_GETH_URL", description: "public RPC URL of op-geth (--http.port)", parse: httpUrl },
+  gethUrl: {
+    env: "CREMA_OP_GETH_URL",
+    description: "public RPC URL of op-reth or op-geth (--http.port)",
+    parse: httpUrl,
+  },
   host: {
     env: "CREMA_OP_GATEWAY_HOST",
     description: "listen address for users",
@@ -20,7 +24,7 @@ export const ORDERING_FIELDS = {
   },
   engineUrl: {
     env: "CREMA_OP_ENGINE_URL",
-    description: "URL of op-geth's Engine API (--authrpc.port); for sequencers only",
+    description: "URL of the execution client's Engine API (--authrpc.port); for sequencers only",
     parse: optional(httpUrl),
     default: "",
   },
@@ -33,7 +37,8 @@ export const ORDERING_FIELDS = {
   },
   engineHost: {
     env: "CREMA_OP_ORDER_ENGINE_HOST",
-    description: "listen address for op-node, which connects here instead of to op-geth (--l2); keep it private",
+    description:
+      "listen address for op-node, which connects here instead of to the execution client (--l2); keep it private",
     parse: text(255),
     default: "127.0.0.1",
   },

@@ -1,14 +1,12 @@
 import type { FastifyInstance } from "fastify";
 
 import { isAuthorized } from "../../base/http/engineToken.ts";
-import type { Clock } from "../../base/runtime/clock.ts";
 import { createProxyServer, type ServerLimits } from "../proxy/server.ts";
 import type { Handler } from "../rpcServer.ts";
 import { BlockBuilder, type BlockBuilderPorts } from "./blockBuilder.ts";
 
 export interface EngineProxyPorts extends BlockBuilderPorts {
-  readonly clock: Clock;
-  /** The secret that op-geth and op-node share. */
+  /** The secret that the execution client and op-node share. */
   readonly jwtSecret: Uint8Array;
 }
 
@@ -21,7 +19,7 @@ const ENGINE_LIMITS: ServerLimits = {
   connectionsPerAddressMax: 256,
 };
 
-/** A proxy between op-node and op-geth. It changes only the calls that build blocks. */
+/** A proxy between op-node and the execution client. It changes only the calls that build blocks. */
 export function createEngineProxy(ports: EngineProxyPorts): FastifyInstance {
   const { engine: node, logger, jwtSecret, clock } = ports;
   const builder = new BlockBuilder(ports);

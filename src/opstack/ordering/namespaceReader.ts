@@ -6,9 +6,10 @@ import { retry, retryUntilAborted, type Backoff } from "../../base/runtime/retry
 import type { NamespaceId } from "../../protocol/scalars.ts";
 import type { NamespaceContent } from "../../sdk/blocks/verifiedBlock.ts";
 import type { Client } from "../../sdk/client.ts";
-import { recoverSenders } from "./accounts.ts";
+import { recoverSigners } from "./accounts.ts";
 import { NamespaceWindow } from "./namespaceWindow.ts";
-import { oldestFor, type Candidate } from "./order.ts";
+import { oldestFor, WAIT_MS, type Candidate } from "./order.ts";
+import { drawCandidates } from "./rationing.ts";
 import type { Terms } from "./terms.ts";
 import { readUserTransaction } from "./userTransaction.ts";
 
@@ -21,8 +22,8 @@ export interface NamespaceReaderOptions {
   readonly logger: Logger;
 }
 
-/** How far to read ahead of the latest requested block. This bounds memory use. */
-const AHEAD_MS = 60_000n;
+/** How far to read ahead of the latest requested block. This bounds memory use, and is enough to see that a block is overdue. */
+const AHEAD_MS = WAIT_MS;
 const BACKOFF: Backoff = { firstMs: 500, maxMs: 500 };
 
 interface Reading {
@@ -108,13 +109,14 @@ export class NamespaceReader {
   /** Retries until the execution client responds, because no transaction may be skipped. */
   async #candidatesIn({ header, transactions }: NamespaceContent, signal: AbortSignal): Promise<readonly Candidate[]> {
     const { namespace, rpc, clock, logger } = this.#options;
-    const signed = transactions.flatMap(({ data }) => readUserTransaction(data, namespace) ?? []);
+    const read = transactions.flatMap(({ data }) => readUserTransaction(data, namespace) ?? []);
+    const signed = drawCandidates(read, header.timestamp);
     if (signed.length === 0) return [];
     const onFailure = (error: unknown): void => {
       logger.warn("the execution client failed to recover transaction senders; retrying", { error });
     };
     const senders = await retry({ clock, signal, backoff: BACKOFF, isTransient: isRpcError, onFailure }, () =>
-      recoverSenders(rpc, signed, signal),
+      recoverSigners(rpc, signed, signal),
     );
     const place = { height: header.height, timestampMs: header.timestamp };
     return signed.flatMap((transaction, index) => {

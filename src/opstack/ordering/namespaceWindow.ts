@@ -58,6 +58,12 @@ export class NamespaceWindow {
     return this.#entries.filter(isOpen).map(({ candidate }) => candidate);
   }
 
+  /** Like `candidatesFor`, but with those whose nonce was used, so that it does not depend on what this process has seen. */
+  allFor(block: BlockTime): readonly Candidate[] {
+    const oldestMs = oldestFor(block);
+    return this.#entries.map(({ candidate }) => candidate).filter(({ timestampMs }) => timestampMs >= oldestMs);
+  }
+
   /** Marks transactions whose nonce was used, so that their senders' accounts are not read again. */
   useUp({ timestamp }: BlockTime, isUsedUp: (candidate: Candidate) => boolean): void {
     for (const entry of this.#entries) if (isUsedUp(entry.candidate)) entry.usedUpAt ??= timestamp;

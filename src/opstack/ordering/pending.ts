@@ -1,36 +1,29 @@
-import type { Hash } from "../../base/crypto/hash.ts";
-import type { RpcClient } from "../../base/http/rpcClient.ts";
-import { accountsAfter } from "./accounts.ts";
-import type { NamespaceReader } from "./namespaceReader.ts";
-import type { Accounts, Candidate } from "./order.ts";
+import type { AccountReader } from "./accounts.ts";
+import type { NamespaceWindow } from "./namespaceWindow.ts";
+import { costOf, isEligible, type Candidate } from "./order.ts";
+import { reachOf, withoutCopies } from "./rationing.ts";
+import type { Choice } from "./selection.ts";
 import type { Terms } from "./terms.ts";
 
-/** Everything that the order of a block depends on, except the block itself. */
-export interface Pending {
-  readonly candidates: readonly Candidate[];
-  /** The time of the newest Crema block that was read. */
-  readonly readToMs: bigint;
-  /** In the state after the parent block. */
-  readonly accounts: Accounts;
+/** The candidates that a block looks at, in the order of the namespace and each once. */
+export function candidatesIn(window: NamespaceWindow, terms: Terms): readonly Candidate[] {
+  const open = window.candidatesFor(terms);
+  return withoutCopies(open.filter(reachOf(window.allFor(terms), terms)));
 }
 
-export interface PendingPorts {
-  /** An execution client that has the parent. */
-  readonly engine: RpcClient;
-  readonly reader: Pick<NamespaceReader, "windowFor">;
-}
-
-/** Waits until enough of the namespace is read for the block. */
-export async function pendingFor(
-  { engine, reader }: PendingPorts,
-  parent: Hash,
-  block: Pick<Terms, "timestamp">,
+/** Reads the senders' accounts, and drops the candidates that cannot become ready in this block. */
+export async function choiceFrom(
+  { window, reader }: { readonly window: NamespaceWindow; readonly reader: AccountReader },
+  all: readonly Candidate[],
+  terms: Terms,
   signal: AbortSignal,
-): Promise<Pending> {
-  const window = await reader.windowFor(block, signal);
-  const { readToMs } = window;
-  const candidates = window.candidatesFor(block);
-  const accounts = await accountsAfter(engine, parent, candidates, signal);
-  window.useUp(block, ({ sender, nonce }) => nonce < (accounts.get(sender)?.nonce ?? 0n));
-  return { candidates, readToMs, accounts };
+): Promise<Choice> {
+  const eligible = all.filter((candidate) => isEligible(candidate, terms));
+  const accounts = await reader.after(terms.parent, eligible, signal);
+  window.useUp(terms, ({ sender, nonce }) => nonce < (accounts.get(sender)?.nonce ?? 0n));
+  const candidates = eligible.filter((candidate) => {
+    const account = accounts.get(candidate.sender);
+    return account !== undefined && candidate.nonce >= account.nonce && costOf(candidate) <= account.balance;
+  });
+  return { candidates, accounts, terms };
 }

@@ -18,7 +18,7 @@ import { gasShare } from "./order.ts";
 import { readUserTransaction, repeated, type UserTransaction } from "./userTransaction.ts";
 
 export interface UserGatewayPorts {
-  /** The public interface of op-geth. Its pool checks transactions, and keeps them until they are in a block. */
+  /** The execution client's public interface. Its pool checks transactions, and keeps them until they are in a block. */
   readonly geth: RpcClient;
   readonly client: Pick<Client, "enqueue" | "waitForFinality">;
   readonly chainId: bigint;
@@ -39,8 +39,6 @@ const REPEAT_MS = 45_000;
 /** Matches the lifetime of a transaction in geth's pool. */
 const LIFETIME_MS = 3 * 60 * 60_000;
 const HEAD_AGE_MAX_MS = 500;
-
-const ALREADY_KNOWN = /already known/;
 
 const headSchema = z.object({ gasLimit: quantity64, baseFeePerGas: quantity64 });
 /** Matches a transaction that is still pending in the pool. */
@@ -73,7 +71,7 @@ export class UserGateway {
     throw new CallError(METHOD_NOT_FOUND, `the method ${call.method} does not exist/is not available`);
   };
 
-  /** Returns the hash, or throws the error that op-geth would give. */
+  /** Returns the hash, or throws the error that the execution client would give. */
   async #send(call: Call, signal: AbortSignal): Promise<Hash> {
     const { data: bytes } = hex.safeParse(call.params[0]);
     if (bytes === undefined) throw new CallError(INVALID_PARAMS, "invalid argument 0: expected bytes in hexadecimal");
@@ -82,7 +80,7 @@ export class UserGateway {
     const transaction = readUserTransaction(fromHex(bytes), this.#ports.chainId);
     if (transaction !== undefined) await this.#checkHead(transaction, signal);
     await this.#addToPool(call, transaction, signal);
-    // op-geth accepts this type of transaction, but ORDER-1 does not.
+    // The execution client accepts it, but ORDER-1 cannot read it.
     if (transaction === undefined) throw new CallError(SERVER_ERROR, "transaction type not supported");
     const { hash } = transaction;
     try {
@@ -99,7 +97,7 @@ export class UserGateway {
     return hash;
   }
 
-  /** Rejects transactions that op-geth's pool would keep, but that no block can currently include. */
+  /** Rejects transactions that the pool would keep, but that no block can currently include. */
   async #checkHead({ gasLimit, maxFee }: UserTransaction, signal: AbortSignal): Promise<void> {
     const head = await this.#newestHead(signal);
     if (gasLimit > gasShare(head.gasLimit)) throw new CallError(SERVER_ERROR, "exceeds block gas limit");
@@ -123,7 +121,7 @@ export class UserGateway {
     }
   }
 
-  /** Lets op-geth check the nonce, balance, signature and size, so that users see its error messages. */
+  /** Lets the execution client check the nonce, balance, signature and size, so that users see its error messages. */
   async #addToPool(
     { method, params }: Call,
     transaction: UserTransaction | undefined,
@@ -133,8 +131,10 @@ export class UserGateway {
       await this.#ports.geth.call(method, params, { signal });
     } catch (error) {
       // It may be in the pool after a failed first attempt, or because another gateway has accepted it.
-      const isKnown = error instanceof RpcRefusedError && ALREADY_KNOWN.test(error.reason);
-      if (!isKnown || transaction === undefined || this.#waiting.has(transaction.hash)) throw error;
+      if (!(error instanceof RpcRefusedError) || transaction === undefined) throw error;
+      if (this.#waiting.has(transaction.hash)) throw error;
+      const lookup = this.#ports.geth.call("eth_getTransactionByHash", [transaction.hash], { signal });
+      if (!placeSchema.safeParse(await lookup.catch(() => null)).success) throw error;
     }
   }
 
@@ -152,7 +152,7 @@ export class UserGateway {
   }
 
   /**
-   * Resubmits transactions that are still in op-geth's pool, so that they stay eligible while they wait for their nonce or a
+   * Resubmits transactions that are still in the pool, so that they stay eligible while they wait for their nonce or a
    * lower fee.
    */
   async repeatWaiting(signal: AbortSignal): Promise<void> {
@@ -169,7 +169,12 @@ export class UserGateway {
       if (place === undefined || atMs - taken.atMs > LIFETIME_MS) {
         this.#waiting.delete(hash);
       } else if (taken.period !== period) {
-        const bytes = await callFor(geth, hex, "eth_getRawTransactionByHash", [hash], { signal });
+        const bytes = await callFor(geth, hex.nullable(), "eth_getRawTransactionByHash", [hash], { signal });
+        // The pool has just dropped it. op-geth then returns no bytes, and op-reth returns null.
+        if (bytes === null || bytes === "0x") continue;
+        // If Crema refuses this one, say for its size, it must not hold up the others next time.
+        this.#waiting.delete(hash);
+        this.#waiting.set(hash, taken);
         // All gateways produce the same bytes, so Crema deduplicates their copies.
         await client.enqueue(this.#namespace, repeated(fromHex(bytes), period), { signal });
         this.#waiting.set(hash, { atMs: taken.atMs, period });

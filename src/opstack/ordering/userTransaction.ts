@@ -1,22 +1,26 @@
-import { concatBytes, toHex, type Hex } from "../../base/codec/hex.ts";
+import { concatBytes, fromHex, toHex, type Hex } from "../../base/codec/hex.ts";
 import { DecodeError } from "../../base/codec/reader.ts";
 import { encodeRlp, rlpInteger, rlpItems, rlpListHeader, rlpNumber, type RlpItem } from "../../base/codec/rlp.ts";
 import { keccakHash, type Hash } from "../../base/crypto/hash.ts";
 
-/** The fields of a user transaction that determine its position in a block. */
-export interface UserTransaction {
+/** What is needed to recover a signer. */
+export interface Signed {
+  /** The hash that was signed. */
+  readonly digest: Hash;
+  readonly signature: { readonly r: bigint; readonly s: bigint; readonly parity: bigint };
+}
+
+/** The fields of a user transaction that determine its position in a block. Whether it is valid is for the execution client to say. */
+export interface UserTransaction extends Signed {
   readonly hash: Hash;
   readonly bytes: Hex;
   readonly nonce: bigint;
   readonly gasLimit: bigint;
-  /** Since Isthmus, the gas limit must cover this (EIP-7623). */
-  readonly floorGas: bigint;
   /** Maximum fee per unit of gas. */
   readonly maxFee: bigint;
   readonly value: bigint;
-  /** The hash that the sender signed. */
-  readonly digest: Hash;
-  readonly signature: { readonly r: bigint; readonly s: bigint; readonly parity: bigint };
+  /** The length of its data if it is a bare call: of type 0, 1 or 2, with a recipient, and without an access list. */
+  readonly callBytes: number | undefined;
 }
 
 /** The largest transaction that geth's pool accepts. */
@@ -26,9 +30,17 @@ export const USER_TRANSACTION_BYTES_MAX = 128 * 1024;
 const REPEATED = 0;
 const REPEATED_PREFIX_BYTES = 1 + 4;
 
+/**
+ * These types are never passed to an execution client. op-geth's builder panics on a blob transaction (0x03). The other two are
+ * unsigned, so a client would execute anybody's refunds (0x7d) or deposit (0x7e).
+ */
+const BARRED_TYPES: ReadonlySet<number> = new Set([0x03, 0x7d, 0x7e]);
+const DELEGATING_TYPE = 0x04;
+/** The first byte of the data that an authorization signs (EIP-7702). */
+const AUTHORIZATION_MAGIC = 0x05;
+
 const [U64_BYTES, U256_BYTES, ADDRESS_BYTES] = [8, 32, 20];
 const NONCE_MAX = (1n << 64n) - 2n;
-const INIT_CODE_BYTES_MAX = 49_152;
 /** Half the order of secp256k1. Every signature has a counterpart with a higher `s`, which Ethereum rejects (EIP-2). */
 const S_MAX = 0x7fffffff_ffffffff_ffffffff_ffffffff_5d576e73_57a4501d_dfe92f46_681b20a0n;
 
@@ -52,10 +64,7 @@ export function readUserTransaction(entry: Uint8Array, chainId: bigint): UserTra
   }
 }
 
-/**
- * The fields of all supported types. The OP Stack has no blobs, and delegations are excluded because others could then spend an
- * account's ether.
- */
+/** The fields that all types share. */
 interface Body {
   readonly nonce: RlpItem;
   readonly maxFee: RlpItem;
@@ -64,19 +73,19 @@ interface Body {
   readonly to: RlpItem;
   readonly value: RlpItem;
   readonly data: RlpItem;
-  readonly accessList?: RlpItem;
+  /** Whether there is nothing else in the transaction. */
+  readonly isBare: boolean;
 }
 
 function read(bytes: Uint8Array, chainId: bigint): UserTransaction | undefined {
   const [first = 0] = bytes;
   const type = first > 0x7f ? 0 : first;
   const [list, ...rest] = rlpItems(type === 0 ? bytes : bytes.subarray(1));
-  if (list?.isList !== true || rest.length > 0) return undefined;
+  if (BARRED_TYPES.has(type) || list?.isList !== true || rest.length > 0) return undefined;
   const items = rlpItems(list.content);
   const body = bodyOf(type, items);
-  const [v, r, s] = items.slice(-3);
-  if (body === undefined || v === undefined || r === undefined || s === undefined) return undefined;
-  const signature = { r: rlpNumber(r, U256_BYTES), s: rlpNumber(s, U256_BYTES), parity: rlpNumber(v, U256_BYTES) };
+  const signature = signatureIn(items);
+  if (body === undefined || signature === undefined) return undefined;
   // The signed fields end where `v` begins.
   const signed = list.content.subarray(0, items.at(-4)?.end);
   if (type !== 0) {
@@ -91,74 +100,66 @@ function read(bytes: Uint8Array, chainId: bigint): UserTransaction | undefined {
   return transactionOf(bytes, body, digest, { ...signature, parity: signature.parity - 35n - 2n * chainId });
 }
 
+function signatureIn(items: readonly RlpItem[]): Signed["signature"] | undefined {
+  const [v, r, s] = items.slice(-3);
+  if (v === undefined || r === undefined || s === undefined) return undefined;
+  return { r: rlpNumber(r, U256_BYTES), s: rlpNumber(s, U256_BYTES), parity: rlpNumber(v, U256_BYTES) };
+}
+
+/** Every type since EIP-1559 begins with that type's fields and ends with the signature, so later types are read in the same way. */
 function bodyOf(type: number, items: readonly RlpItem[]): Body | undefined {
   const [a, b, c, d, e, f, g, h, i] = items;
   if (a === undefined || b === undefined || c === undefined || d === undefined || e === undefined || f === undefined) {
     return undefined;
   }
-  if (type === 0)
-    return items.length === 9 ? { nonce: a, maxFee: b, gasLimit: c, to: d, value: e, data: f } : undefined;
-  if (g === undefined || h === undefined || i === undefined) return undefined;
-  if (type === 1 && items.length === 11) {
-    return { nonce: b, maxFee: c, gasLimit: d, to: e, value: f, data: g, accessList: h };
+  if (type === 0) {
+    return items.length === 9
+      ? { nonce: a, maxFee: b, gasLimit: c, to: d, value: e, data: f, isBare: true }
+      : undefined;
   }
-  if (type !== 2 || items.length !== 12) return undefined;
-  return { nonce: b, tip: c, maxFee: d, gasLimit: e, to: f, value: g, data: h, accessList: i };
+  if (g === undefined || h === undefined || i === undefined) return undefined;
+  if (type === 1) {
+    const isBare = isEmptyList(h);
+    return items.length === 11 ? { nonce: b, maxFee: c, gasLimit: d, to: e, value: f, data: g, isBare } : undefined;
+  }
+  if (type === 2 ? items.length !== 12 : items.length < 12) return undefined;
+  return { nonce: b, tip: c, maxFee: d, gasLimit: e, to: f, value: g, data: h, isBare: type === 2 && isEmptyList(i) };
 }
 
-/** Undefined if execution clients would reject the transaction regardless of the sender's state. */
+function isEmptyList({ isList, content }: RlpItem): boolean {
+  return isList && content.length === 0;
+}
+
+/** Undefined if a shared field or the signature is malformed. */
 function transactionOf(
   bytes: Uint8Array,
-  { to, data, accessList, tip, ...body }: Body,
+  { to, data, tip, isBare, ...body }: Body,
   digest: Hash,
-  signature: UserTransaction["signature"],
+  signature: Signed["signature"],
 ): UserTransaction | undefined {
   const [nonce, gasLimit] = [rlpNumber(body.nonce, U64_BYTES), rlpNumber(body.gasLimit, U64_BYTES)];
   const [maxFee, value] = [rlpNumber(body.maxFee, U256_BYTES), rlpNumber(body.value, U256_BYTES)];
   const creates = to.content.length === 0;
   if (to.isList || data.isList || !(creates || to.content.length === ADDRESS_BYTES)) return undefined;
-  if (creates && data.content.length > INIT_CODE_BYTES_MAX) return undefined;
   if (nonce > NONCE_MAX || (tip !== undefined && rlpNumber(tip, U256_BYTES) > maxFee)) return undefined;
   const { r, s, parity } = signature;
   if (r === 0n || s === 0n || s > S_MAX || (parity !== 0n && parity !== 1n)) return undefined;
-  const { leastGas, floorGas } = gasOf(data.content, creates, accessList);
-  if (gasLimit < leastGas) return undefined;
-  const hash = keccakHash(bytes);
-  return { hash, bytes: toHex(bytes), nonce, gasLimit, floorGas, maxFee, value, digest, signature };
+  // Without gas, even an empty account could afford it.
+  if (gasLimit === 0n) return undefined;
+  const callBytes = isBare && !creates ? data.content.length : undefined;
+  return { hash: keccakHash(bytes), bytes: toHex(bytes), nonce, gasLimit, maxFee, value, digest, signature, callBytes };
 }
 
-/** The intrinsic gas of a transaction (EIP-2028, EIP-2930, EIP-3860), and its floor (EIP-7623). */
-function gasOf(
-  data: Uint8Array,
-  creates: boolean,
-  accessList: RlpItem | undefined,
-): { readonly leastGas: bigint; readonly floorGas: bigint } {
-  let zeros = 0;
-  for (const byte of data) if (byte === 0) zeros++;
-  const tokens = zeros + 4 * (data.length - zeros);
-  const creation = creates ? 32_000 + 2 * Math.ceil(data.length / 32) : 0;
-  const access = accessList === undefined ? 0 : accessGas(accessList);
-  return { leastGas: BigInt(21_000 + creation + access + 4 * tokens), floorGas: BigInt(21_000 + 10 * tokens) };
-}
-
-function accessGas(list: RlpItem): number {
-  let gas = 0;
-  for (const { isList, content } of itemsOf(list)) {
-    const [address, keys, ...rest] = isList ? rlpItems(content) : [];
-    if (address === undefined || keys === undefined || rest.length > 0) throw malformed("an address with its keys");
-    if (address.isList || address.content.length !== ADDRESS_BYTES) throw malformed("an address");
-    const words = itemsOf(keys);
-    if (words.some((word) => word.isList || word.content.length !== U256_BYTES)) throw malformed("keys of 32 bytes");
-    gas += 2_400 + 1_900 * words.length;
-  }
-  return gas;
-}
-
-function itemsOf({ isList, content }: RlpItem): readonly RlpItem[] {
-  if (!isList) throw malformed("a list");
-  return rlpItems(content);
-}
-
-function malformed(expected: string): DecodeError {
-  return new DecodeError({ code: "not-canonical", reason: `expected ${expected}`, at: 0 });
+/** The authorizations of an EIP-7702 transaction. It must be one that an execution client has accepted. */
+export function authorizationsIn({ bytes }: Pick<UserTransaction, "bytes">): readonly Signed[] {
+  if (Number(bytes.slice(0, "0x00".length)) !== DELEGATING_TYPE) return [];
+  const itemsOf = (list: RlpItem | undefined): readonly RlpItem[] => (list === undefined ? [] : rlpItems(list.content));
+  const [transaction] = rlpItems(fromHex(bytes).subarray(1));
+  return itemsOf(itemsOf(transaction).at(-4)).flatMap((authorization) => {
+    const items = itemsOf(authorization);
+    const signature = signatureIn(items);
+    const signed = authorization.content.subarray(0, items.at(-4)?.end);
+    const digest = keccakHash(Uint8Array.of(AUTHORIZATION_MAGIC), rlpListHeader(signed.length), signed);
+    return signature === undefined ? [] : [{ digest, signature }];
+  });
 }

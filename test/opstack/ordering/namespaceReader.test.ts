@@ -91,7 +91,7 @@ function open(faults = { left: 0 }): NamespaceReader {
 async function build(reader: NamespaceReader, timestamp: bigint, nonce: number): Promise<readonly string[]> {
   const block = { ...terms, timestamp };
   const window = await reader.windowFor(block, signal);
-  const account: Account = { nonce: BigInt(nonce), balance: 10n ** 20n };
+  const account: Account = { nonce: BigInt(nonce), balance: 10n ** 20n, hasCode: false };
   const taken = [...inOrder(window.candidatesFor(block), new Map([[sender, account]]), block)];
   window.useUp(block, (candidate) => candidate.nonce < nonce);
   return taken.map(({ bytes }) => bytes);

@@ -1,33 +1,39 @@
-import { Transaction } from "ethers";
+import { concat, encodeRlp, hashAuthorization, keccak256, toBeHex, Transaction } from "ethers";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 
 import { concatBytes, fromHex, toHex } from "../../../src/base/codec/hex.ts";
 import {
-  BLOCK_BYTES_MAX,
-  checkOrder,
-  fill,
-  FRESH_MS,
+  costOf,
   gasShare,
   inOrder,
   WAIT_MS,
   type Accounts,
   type Candidate,
-  type OrderCheckInput,
 } from "../../../src/opstack/ordering/order.ts";
-import { highestCost, type Terms } from "../../../src/opstack/ordering/terms.ts";
+import type { Terms } from "../../../src/opstack/ordering/terms.ts";
 import {
+  authorizationsIn,
   readUserTransaction,
   repeated,
   USER_TRANSACTION_BYTES_MAX,
 } from "../../../src/opstack/ordering/userTransaction.ts";
-import { candidate, CHAIN_ID, GWEI, signed, terms } from "./candidates.ts";
+import {
+  addressOf,
+  candidate,
+  CHAIN_ID,
+  ETHER,
+  GWEI,
+  rich,
+  signed,
+  terms,
+  wallet,
+  type Changes,
+} from "./candidates.ts";
+import { l1Attributes } from "./clients.ts";
 
 const CURVE_ORDER = 0xfffffffffffffffffffffffffffffffebaaedce6af48a03bbfd25e8cd0364141n;
-const ETHER = 10n ** 18n;
-const rich = (...senders: string[]): Accounts =>
-  new Map(senders.map((sender) => [sender, { nonce: 0n, balance: ETHER }]));
-const [alice, bob] = ["0xa11ce", "0xb0b"];
+const [alice, bob] = [addressOf(1), addressOf(2)];
 
 describe("ORDER-1: transaction eligibility", () => {
   const read = async (changes: Parameters<typeof signed>[0]) =>
@@ -71,14 +77,37 @@ describe("ORDER-1: transaction eligibility", () => {
     }
   });
 
-  it("skips transactions that no execution client would execute", async () => {
-    const wrong: Parameters<typeof signed>[0][] = [
-      { chainId: 1n },
-      { gasLimit: 20_999n },
-      { data: "0x01", gasLimit: 21_015n },
-      { to: null, data: `0x${"00".repeat(49_153)}`, gasLimit: 10_000_000n },
-    ];
-    for (const changes of wrong) expect(await read(changes)).toBeUndefined();
+  it("reads a delegation, and who signed it", async () => {
+    const authorization = wallet.authorizeSync({ address: bob, chainId: CHAIN_ID, nonce: 3 });
+    const raw = await signed({ type: 4, gasLimit: 60_000n, authorizationList: [authorization] });
+    const found = readUserTransaction(fromHex(raw), CHAIN_ID);
+    expect(found).toMatchObject({ digest: Transaction.from(raw).unsignedHash, callBytes: undefined });
+    expect(authorizationsIn(found!)).toMatchObject([
+      { digest: hashAuthorization(authorization), signature: { r: BigInt(authorization.signature.r) } },
+    ]);
+    expect(authorizationsIn((await read({}))!)).toEqual([]);
+  });
+
+  it("reads a type of a later fork, but never a blob, a refund or a deposit", () => {
+    const ofType = (type: number) => {
+      const fields = [toBeHex(CHAIN_ID), "0x05", "0x01", "0x02", "0x5208", bob, "0x", "0x", [], "0x1234", ["0x56"]];
+      const unsigned = concat([toBeHex(type), encodeRlp(fields)]);
+      const bytes = concat([toBeHex(type), encodeRlp([...fields, "0x01", "0x11", "0x22"])]);
+      return { digest: keccak256(unsigned), found: readUserTransaction(fromHex(bytes), CHAIN_ID) };
+    };
+    const { digest, found } = ofType(0x09);
+    expect(found).toMatchObject({ digest, nonce: 5n, gasLimit: 21_000n, maxFee: 2n, callBytes: undefined });
+    for (const type of [0x03, 0x7d, 0x7e]) expect(ofType(type).found).toBeUndefined();
+    expect(readUserTransaction(fromHex(l1Attributes()), CHAIN_ID)).toBeUndefined();
+  });
+
+  it("leaves the gas that a transaction needs to the execution client", async () => {
+    expect(await read({ gasLimit: 1n, data: "0x0102" })).toMatchObject({ gasLimit: 1n, callBytes: 2 });
+    expect(await read({ gasLimit: 0n })).toBeUndefined();
+  });
+
+  it("skips what is malformed or meant for another chain", async () => {
+    expect(await read({ chainId: 1n })).toBeUndefined();
     const bytes = fromHex(await signed());
     // Signatures are malleable, and Ethereum accepts only the form with the low `s`.
     const s = BigInt(toHex(bytes.subarray(-32)));
@@ -100,37 +129,22 @@ describe("ORDER-1: transaction eligibility", () => {
     expect(readUserTransaction(longer, CHAIN_ID)).toBeUndefined();
   });
 
-  it("lasts for a minute, and requires enough gas, fee and balance", () => {
-    const left = [
-      candidate(alice, 0, { ageMs: Number(WAIT_MS) + 1 }),
-      candidate(alice, 0, { maxFee: GWEI - 1n }),
-      candidate(alice, 0, { gasLimit: gasShare(terms.gasLimit) + 1n }),
-      candidate(alice, 0, { value: ETHER }),
-      candidate(bob, 0),
+  it("lasts for a minute, and requires enough fee and balance, and at most half of the gas", () => {
+    const isReady = (changes: Changes) => [...inOrder([candidate(alice, 0, changes)], rich(alice), terms)].length === 1;
+    const [share, cost] = [gasShare(terms.gasLimit), 21_000n * 2n * GWEI];
+    const atLimits = [{ ageMs: Number(WAIT_MS) }, { gasLimit: share }, { maxFee: GWEI }, { value: ETHER - cost }];
+    const beyond = [
+      { ageMs: Number(WAIT_MS) + 1 },
+      { gasLimit: share + 1n },
+      { maxFee: GWEI - 1n },
+      { value: ETHER - cost + 1n },
     ];
-    const right = [
-      candidate(alice, 0, { ageMs: Number(WAIT_MS), maxFee: GWEI, gasLimit: gasShare(terms.gasLimit) }),
-      candidate(alice, 1, { value: ETHER / 2n }),
-    ];
-    expect([...inOrder([...left, ...right], rich(alice), terms)]).toEqual(right);
+    expect([atLimits.every(isReady), beyond.some(isReady)]).toEqual([true, false]);
   });
 
   it("defers a transaction to the next block if its sender has a deposit in this one", () => {
     const all = [candidate(alice, 0), candidate(bob, 0)];
-    const withDeposit = { ...terms, depositors: new Set([alice]) };
-    expect([...inOrder(all, rich(alice, bob), withDeposit)]).toEqual(all.slice(1));
-  });
-
-  it("requires ether for the L1 data fee and, since Isthmus, the operator fee", () => {
-    const l1 = { ...terms.l1, baseFee: 10n * GWEI, config: { baseFeeScalar: 1_000_000n } };
-    const first = candidate(alice, 0);
-    const gas = 21_000n * 2n * GWEI;
-    // 111 bytes at 16 gas each.
-    expect(highestCost({ ...terms, l1 }, first)).toBe(gas + 111n * 160n * GWEI);
-    const config = { operatorFeeScalar: 1_000_000n, operatorFeeConstant: 5n };
-    expect(highestCost({ ...terms, l1: { ...terms.l1, config } }, first)).toBe(gas + 21_000n + 5n);
-    const isthmus = { ...terms, l1: { ...terms.l1, config } };
-    expect([...inOrder([candidate(alice, 0, { floorGas: 21_001n })], rich(alice), isthmus)]).toEqual([]);
+    expect([...inOrder(all, rich(alice, bob), { ...terms, depositors: new Set([alice]) })]).toEqual(all.slice(1));
   });
 });
 
@@ -141,7 +155,7 @@ function byTheRule(candidates: readonly Candidate[], accounts: Accounts, at: Ter
     const next = candidates.find((each) => {
       const before = taken.filter(({ sender }) => sender === each.sender);
       const { nonce, balance } = accounts.get(each.sender) ?? { nonce: 0n, balance: 0n };
-      const spent = [...before, each].reduce((sum, one) => sum + highestCost(at, one), 0n);
+      const spent = [...before, each].reduce((sum, one) => sum + costOf(one), 0n);
       return each.nonce === nonce + BigInt(before.length) && spent <= balance && each.maxFee >= at.baseFee;
     });
     if (next === undefined) return taken;
@@ -169,7 +183,9 @@ const someCandidates = fc
       return candidate(sender, nonce, { value, maxFee, ageMs });
     });
   });
-const accounts: Accounts = new Map(senders.map((sender, index) => [sender, { nonce: BigInt(index), balance: ETHER }]));
+const accounts: Accounts = new Map(
+  senders.map((sender, index) => [sender, { nonce: BigInt(index), balance: ETHER, hasCode: false }]),
+);
 
 describe("ORDER-2: the next transaction is the first one that can be executed", () => {
   it("places a transaction with a future nonce directly after its predecessor", () => {
@@ -193,105 +209,5 @@ describe("ORDER-2: the next transaction is the first one that can be executed", 
         expect([...inOrder(candidates, accounts, terms)]).toEqual(byTheRule(candidates, accounts, terms));
       }),
     );
-  });
-});
-
-/** The input of the order check for a checker that has read the whole namespace. */
-function questionOf(
-  taken: readonly Candidate[],
-  candidates: readonly Candidate[],
-  changes: Partial<OrderCheckInput> = {},
-) {
-  return {
-    terms: { ...terms, gasUsed: terms.gasUsed + 21_000n * BigInt(taken.length) },
-    transactions: taken.map(({ bytes }) => bytes),
-    mayBeEmpty: false,
-    candidates,
-    readToMs: terms.timestamp * 1_000n,
-    accounts,
-    ...changes,
-  };
-}
-
-describe("ORDER-3: a block ends when nothing is left or nothing more fits", () => {
-  it("omits only transactions that do not fit", () => {
-    const all = [candidate(alice, 0), candidate(alice, 1, { gasLimit: 10_000_000n })];
-    const full = { ...terms, gasUsed: 20_000_001n };
-    const question = questionOf(all.slice(0, 1), all, { accounts: rich(alice), terms: full });
-    expect(checkOrder(question)).toEqual({ kind: "valid" });
-    expect(checkOrder({ ...question, terms: { ...full, gasUsed: 20_000_000n } })).toMatchObject({ rule: "ORDER-3" });
-  });
-
-  it("limits the total size of user transactions", () => {
-    const bytes = (index: number): `0x${string}` => `0x02${index.toString(16).padStart(131_070, "0")}`;
-    const all = Array.from({ length: 10 }, (_, index) => candidate(alice, index, { bytes: bytes(index) }));
-    const taken = fill(inOrder(all, rich(alice), terms), terms);
-    expect(taken).toHaveLength(BLOCK_BYTES_MAX / 65_536);
-    const check = (count: number) => checkOrder(questionOf(all.slice(0, count), all, { accounts: rich(alice) }));
-    expect(check(taken.length)).toEqual({ kind: "valid" });
-    expect(check(taken.length + 1)).toMatchObject({ rule: "ORDER-3" });
-    expect(check(taken.length - 1)).toMatchObject({ rule: "ORDER-3" });
-  });
-
-  it("allows a deposit-only block when derivation requires one", () => {
-    const all = [candidate(alice, 0)];
-    const question = questionOf([], all, { accounts: rich(alice) });
-    expect(checkOrder(question)).toMatchObject({ kind: "invalid", rule: "ORDER-3" });
-    expect(checkOrder({ ...question, mayBeEmpty: true })).toEqual({ kind: "valid" });
-  });
-});
-
-describe("ORDER-4: a block includes every transaction older than a second", () => {
-  it("accepts any block from a builder that has read less than the checker", () => {
-    fc.assert(
-      fc.property(someCandidates, fc.nat(30), (candidates, place) => {
-        // The builder has read whole Crema blocks, at least up to a second before the block.
-        const height = candidates[place]?.height ?? 0n;
-        const read = candidates.filter(
-          (each) => each.height <= height || each.timestampMs <= terms.timestamp * 1_000n - FRESH_MS,
-        );
-        const taken = fill(inOrder(read, accounts, terms), terms);
-        expect(checkOrder(questionOf(taken, candidates))).toEqual({ kind: "valid" });
-      }),
-      { numRuns: 300 },
-    );
-  });
-
-  it("rejects a block that omits, adds or swaps a transaction", () => {
-    const all = [
-      candidate(alice, 0),
-      candidate(bob, 0),
-      candidate(alice, 1, { ageMs: 500 }),
-      candidate(bob, 1, { ageMs: 500 }),
-    ];
-    const check = (...places: number[]) =>
-      checkOrder(
-        questionOf(
-          places.flatMap((place) => all[place] ?? []),
-          all,
-          { accounts: rich(alice, bob) },
-        ),
-      ).kind;
-    expect([check(0, 1), check(0, 1, 2, 3)]).toEqual(["valid", "valid"]);
-    const wrong = [
-      check(),
-      check(0),
-      check(1),
-      check(1, 0),
-      check(0, 1, 2),
-      check(0, 1, 3),
-      check(0, 1, 3, 2),
-      check(0, 0, 1),
-    ];
-    expect(new Set(wrong)).toEqual(new Set(["invalid"]));
-  });
-
-  it("waits if the checker has not read as far as the block", () => {
-    const all = [candidate(alice, 0)];
-    const question = questionOf(all, all, { accounts: rich(alice) });
-    expect(checkOrder({ ...question, candidates: [] })).toMatchObject({ kind: "unknown" });
-    const readToMs = terms.timestamp * 1_000n - FRESH_MS;
-    expect(checkOrder({ ...question, readToMs })).toMatchObject({ kind: "unknown" });
-    expect(checkOrder({ ...question, readToMs: readToMs + 1n })).toEqual({ kind: "valid" });
   });
 });

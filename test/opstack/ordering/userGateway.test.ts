@@ -9,7 +9,7 @@ import { PENDING_POLL_MS, UserGateway } from "../../../src/opstack/ordering/user
 import { readUserTransaction } from "../../../src/opstack/ordering/userTransaction.ts";
 import type { Client } from "../../../src/sdk/client.ts";
 import { EndpointsError } from "../../../src/sdk/errors.ts";
-import { CHAIN_ID, GWEI, signed } from "./candidates.ts";
+import { CHAIN_ID, GWEI, signed, wallet } from "./candidates.ts";
 
 const signal = new AbortController().signal;
 
@@ -17,7 +17,7 @@ const signal = new AbortController().signal;
 const pool = new Map<string, { readonly raw: string; blockNumber: string | null }>();
 /** The transactions that Crema has accepted. */
 const namespace: string[] = [];
-const world = { nowMs: 0, isCremaDown: false, refusal: "", waited: 0 };
+const world = { nowMs: 0, isCremaDown: false, refusal: "", waited: 0, bytesMax: Infinity };
 
 const hashOf = (raw: unknown): string => keccakHash(fromHex(String(raw)));
 
@@ -26,7 +26,8 @@ function answer(method: string, [first]: readonly unknown[]): unknown {
     case "eth_getBlockByNumber":
       return { gasLimit: "0x1c9c380", baseFeePerGas: `0x${GWEI.toString(16)}` };
     case "eth_sendRawTransaction": {
-      const fault = world.refusal === "" ? (pool.has(hashOf(first)) ? "already known" : undefined) : world.refusal;
+      const fault =
+        world.refusal === "" ? (pool.has(hashOf(first)) ? "in the pool, in any words" : undefined) : world.refusal;
       if (fault !== undefined) throw new RpcRefusedError(method, -32_000, fault, undefined);
       pool.set(hashOf(first), { raw: String(first), blockNumber: null });
       return hashOf(first);
@@ -51,7 +52,7 @@ const geth: RpcClient = {
 };
 const client: Pick<Client, "enqueue" | "waitForFinality"> = {
   enqueue: (id, data) => {
-    if (world.isCremaDown) return Promise.reject(new EndpointsError([]));
+    if (world.isCremaDown || data.length > world.bytesMax) return Promise.reject(new EndpointsError([]));
     const repeated = namespace.includes(toHex(data));
     if (!repeated) namespace.push(toHex(data));
     return Promise.resolve({ namespace: id, hash: keccakHash(data), repeated });
@@ -72,7 +73,7 @@ const send = (gateway: UserGateway, raw: unknown) =>
 beforeEach(() => {
   pool.clear();
   namespace.length = 0;
-  Object.assign(world, { nowMs: 0, isCremaDown: false, refusal: "", waited: 0 });
+  Object.assign(world, { nowMs: 0, isCremaDown: false, refusal: "", waited: 0, bytesMax: Infinity });
 });
 
 describe("the user gateway", () => {
@@ -82,6 +83,12 @@ describe("the user gateway", () => {
     expect([namespace, world.waited]).toEqual([[raw], 0]);
     await send(open("final"), await signed({ nonce: 1 }));
     expect(world.waited).toBe(1);
+  });
+
+  it("submits a delegation", async () => {
+    const authorizationList = [wallet.authorizeSync({ address: wallet.address, chainId: CHAIN_ID, nonce: 1 })];
+    const raw = await signed({ type: 4, gasLimit: 60_000n, authorizationList });
+    expect([await send(open(), raw), namespace]).toEqual([{ result: hashOf(raw) }, [raw]]);
   });
 
   it("returns op-geth's errors verbatim, and submits nothing", async () => {
@@ -108,7 +115,7 @@ describe("the user gateway", () => {
     await expect(send(gateway, raw)).rejects.toThrow("send it again");
     world.isCremaDown = false;
     expect(await send(gateway, raw)).toEqual({ result: hashOf(raw) });
-    await expect(send(gateway, raw)).rejects.toMatchObject({ reason: "already known" });
+    await expect(send(gateway, raw)).rejects.toMatchObject({ reason: "in the pool, in any words" });
     expect(namespace).toEqual([raw]);
   });
 
@@ -125,6 +132,15 @@ describe("the user gateway", () => {
     pool.clear();
     for (; world.nowMs <= 300_000; world.nowMs += PENDING_POLL_MS) await gateway.repeatWaiting(signal);
     expect(namespace).toHaveLength(4);
+  });
+
+  it("resubmits the others if one transaction is too large to be repeated", async () => {
+    const [gateway, large] = [open(), await signed({ nonce: 8, data: "0x0102030405060708" })];
+    world.bytesMax = fromHex(large).length;
+    for (const raw of [large, await signed({ nonce: 9 })]) await send(gateway, raw);
+    world.nowMs = 50_000;
+    for (let poll = 0; poll < 2; poll++) await expect(gateway.repeatWaiting(signal)).rejects.toThrow();
+    expect(namespace).toHaveLength(3);
   });
 
   it("limits the number of pending transactions", async () => {

@@ -1,4 +1,5 @@
 import { steadyOf } from "./judgement.ts";
+import { FOOTPRINT_GAS_LIMIT, sendHardCases } from "./orderedFootprint.ts";
 import { checkBlocks, orderByCommittee } from "./ordering.ts";
 import type { Scenario } from "./scenario.ts";
 import { killActive, settled } from "./steps.ts";
@@ -32,6 +33,18 @@ export const ORDER_SCENARIOS: readonly Scenario[] = [
       stage.say(
         `blocks ${String(from)} to ${String(to)} follow the order of the namespace, with ${String(count)} transactions`,
       );
+    },
+  },
+  {
+    name: "ordered-footprint",
+    what: "Crema orders more data than a block holds, transactions that no block can hold, junk and a delegation",
+    chain: { gasLimit: FOOTPRINT_GAS_LIMIT },
+    run: async (stage, during) => {
+      await blocks(stage, 3);
+      await orderByCommittee(stage);
+      await settled(stage);
+      await blocks(stage, 2);
+      await during(() => sendHardCases(stage));
     },
   },
 ];
