@@ -1,4 +1,4 @@
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
 import { parseEther, Wallet } from "ethers";
@@ -100,12 +100,14 @@ async function unknownFork(stage: Stage, during: During): Promise<void> {
   if ((await balanceOf(follower, depositor)) === 0n) throw new Error("the deposit did not arrive");
   if (stage.active() !== survivor) throw new Error("a reference block was submitted");
 
+  // With no honest sequencer to overtake it, the forged block has to be refused.
+  isLying = true;
+  const log = survivor.sidecar?.process()?.spec.logFile ?? "";
+  await until("the forged deposit is refused", () => readFileSync(log, "utf8").includes("DERIVE-4"));
+
   // This set reads two forks long after they activated.
   await absentee.start();
-  await settled(stage);
-
-  isLying = true;
-  await until("an honest sequencer takes over", () => stage.active() === absentee);
+  await until("an honest sequencer takes over", () => stage.active() === absentee, WAIT_MS);
   await blocks(stage, 3);
   isLying = false;
   for (const set of chain.sets) {
