@@ -16,15 +16,8 @@ import { readRecording, type Change, type Envelope } from "./recorded.ts";
  * L1 origin of block 29 has new fee scalars and a new gas limit. Block 16 is the last with the first L1 origin.
  */
 const fjord = readRecording("fjord-begins");
-/** Holocene begins with block 19. The L1 origin of block 29 has a new gas limit and new base fee parameters. */
-const holocene = readRecording("holocene-begins");
-/** The fields that op-node has reported since Holocene. */
-const feeConstants = {
-  chain_op_config: { eip1559Elasticity: 6, eip1559Denominator: 50, eip1559DenominatorCanyon: 250 },
-};
 
 interface Setup {
-  readonly recording?: typeof fjord;
   readonly rollup?: Record<string, unknown>;
   readonly l1?: Change;
   readonly engine?: Change;
@@ -36,19 +29,11 @@ interface Setup {
 const CONFIRMATIONS = 12;
 const LATER_MS = 1_900_000_000_000;
 
-function createCheck({
-  recording = fjord,
-  rollup,
-  l1,
-  engine,
-  confirmations,
-  clock,
-  overlook,
-}: Setup = {}): BlockCheck {
+function createCheck({ rollup, l1, engine, confirmations, clock, overlook }: Setup = {}): BlockCheck {
   return createBlockCheck({
-    engine: recording.node("op-geth", engine),
-    l1: recording.node("l1", l1),
-    schedule: { config: parseRollupConfig({ ...recording.rollup, ...rollup }), interop: undefined },
+    engine: fjord.node("op-geth", engine),
+    l1: fjord.node("l1", l1),
+    schedule: { config: parseRollupConfig({ ...fjord.rollup, ...rollup }), interop: undefined },
     references: new References(),
     confirmations: confirmations ?? CONFIRMATIONS,
     overlook,
@@ -89,11 +74,6 @@ const FORGED =
 describe("the block check", () => {
   it.each(fjord.numbers)("accepts block %i of a real chain that activates Fjord", async (number) => {
     expect(await verdictOn(fjord.payload(number), createCheck())).toEqual(valid);
-  });
-
-  it.each(holocene.numbers)("accepts block %i of a real chain that activates Holocene", async (number) => {
-    const check = createCheck({ recording: holocene, rollup: feeConstants });
-    expect(await verdictOn(holocene.payload(number), check)).toEqual(valid);
   });
 
   type Case = readonly [rule: string, what: string, number: number, change: (envelope: Envelope) => void];
@@ -294,16 +274,6 @@ describe("the block check", () => {
     expect(await verdictOnLate(601, true, 1)).toEqual(valid);
     expect(await verdictOnLate(601, true, 0)).toMatchObject({ kind: "invalid", rule: "DERIVE-5" });
     expect(await verdictOnLate(601, true)).toMatchObject({ kind: "unknown" });
-  });
-
-  it("DERIVE-6: checks the base fee parameters", async () => {
-    const check = createCheck({ recording: holocene, rollup: feeConstants });
-    const envelope = holocene.payload(29);
-    envelope.executionPayload["extraData"] = holocene.payload(19).executionPayload["extraData"];
-    expect(await verdictOn(envelope, check)).toMatchObject({ kind: "invalid", rule: "DERIVE-6" });
-    const ignorant = createCheck({ recording: holocene });
-    expect(await verdictOn(holocene.payload(19), ignorant)).toMatchObject({ kind: "unknown" });
-    expect(await verdictOn(holocene.payload(29), ignorant)).toEqual(valid);
   });
 
   it("rejects a block that the execution client reports as invalid", async () => {

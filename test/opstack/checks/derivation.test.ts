@@ -14,7 +14,7 @@ import {
 import { changesIn, CONFIG_UPDATE, type SystemConfig } from "../../../src/opstack/checks/systemConfig.ts";
 import { readRecording } from "./recorded.ts";
 
-const { rollup: recorded } = readRecording("holocene-begins");
+const { rollup: recorded } = readRecording("fjord-begins");
 const word = (value: bigint | number): string => value.toString(16).padStart(64, "0");
 
 /** Isthmus begins at 1,000 and Jovian at 2,000, with a block each second. */

@@ -1,4 +1,5 @@
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
+import { brotliDecompressSync } from "node:zlib";
 
 import type { Hex } from "../../../src/base/codec/hex.ts";
 import { RpcRefusedError, type Rpc } from "../../../src/base/http/rpcClient.ts";
@@ -41,9 +42,15 @@ function engineAnswer(method: string, [block]: readonly unknown[]): unknown {
   return { status: "VALID", latestValidHash: null, validationError: null };
 }
 
+/** A recording with upgrade transactions is compressed. */
+function textOf(name: string): string {
+  const file = (suffix: string): URL => new URL(`../recorded/${name}${suffix}`, import.meta.url);
+  if (existsSync(file(".jsonl"))) return readFileSync(file(".jsonl"), "utf8");
+  return brotliDecompressSync(readFileSync(file(".jsonl.br"))).toString("utf8");
+}
+
 export function readRecording(name: string): Recording {
-  const text = readFileSync(new URL(`../recorded/${name}.jsonl`, import.meta.url), "utf8");
-  const lines = text
+  const lines = textOf(name)
     .trimEnd()
     .split("\n")
     .map((line) => JSON.parse(line) as Answer | { payload: Envelope });
