@@ -1,6 +1,6 @@
 import { until } from "../../support/until.ts";
 import type { Scenario } from "./scenario.ts";
-import { killActive, putInCharge, restartNode, safeHeadOf, sendData, settled } from "./steps.ts";
+import { asOnlySequencer, killActive, restartNode, safeHeadOf, sendData, settled } from "./steps.ts";
 import type { Stage } from "./world.ts";
 
 /** op-batcher's default limit on a block. It counts an estimate of the compressed size, which is 86% for random data. */
@@ -13,13 +13,13 @@ export const THROTTLE: Scenario = {
   run: async (stage, during) => {
     if (stage.chain.batcher === undefined) throw new Error("this scenario needs OP_BATCHER");
     for (const set of [stage.active(), stage.standby()]) {
-      await putInCharge(stage, set);
-      await during(async () => {
-        const sizes = await sendData(stage, stage.spare, 3, 80_000);
-        stage.say(`${set.name} spread 240 kB over blocks of ${sizes.join(" and ")} bytes`);
-        if (Math.max(...sizes) > THROTTLE_BYTES) throw new Error(`the throttle has not reached ${set.name}`);
-        if (stage.active() !== set) throw new Error(`${set.name} lost its turn, so its throttle was not tested`);
-      });
+      await asOnlySequencer(stage, set, () =>
+        during(async () => {
+          const sizes = await sendData(stage, stage.spare, 3, 80_000);
+          stage.say(`${set.name} spread 240 kB over blocks of ${sizes.join(", ")} bytes`);
+          if (Math.max(...sizes) > THROTTLE_BYTES) throw new Error(`the throttle has not reached ${set.name}`);
+        }),
+      );
     }
   },
 };

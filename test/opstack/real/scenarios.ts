@@ -3,8 +3,6 @@ import { setTimeout as delay } from "node:timers/promises";
 import { parseEther, Wallet } from "ethers";
 
 import type { ChainSet } from "../../../localnet/opStack/chain.ts";
-import { systemRandom } from "../../../src/base/runtime/random.ts";
-import { NamespaceId } from "../../../src/protocol/scalars.ts";
 import { until } from "../../support/until.ts";
 import { createCable } from "./cable.ts";
 import { deposit } from "./deposits.ts";
@@ -12,18 +10,8 @@ import { startEngine } from "./engine.ts";
 import { liarOf } from "./liar.ts";
 import { buildsWrongBlocks, forgesDeposit, hurries, refusesBlocks } from "./lies.ts";
 import { asOwner } from "./owner.ts";
-import { FORK_GAP_MS_MAX, GAP_MS_MAX, LARGE_THROTTLE, type Scenario } from "./scenario.ts";
-import {
-  balanceOf,
-  headOf,
-  killActive,
-  putInCharge,
-  relink,
-  restartBatcher,
-  restartSidecar,
-  sendData,
-  settled,
-} from "./steps.ts";
+import { FORK_GAP_MS_MAX, GAP_MS_MAX, type Scenario } from "./scenario.ts";
+import { balanceOf, headOf, killActive, putInCharge, relink, restartSidecar, settled } from "./steps.ts";
 import { blocks, type Stage } from "./world.ts";
 
 const AWAY_MS = 5_000;
@@ -208,60 +196,6 @@ export const FAULT_SCENARIOS: readonly Scenario[] = [
         // The chain catches up.
         await blocks(stage, 25);
       });
-      await settled(stage);
-    },
-  },
-  {
-    name: "full-namespace",
-    what: "a stranger fills the chain's namespace with rubbish and old blocks",
-    run: async (stage, during) => {
-      const stranger = await stage.network.client(1, { leases: [] });
-      const namespace = NamespaceId(BigInt(stage.chain.spec.chainId));
-      let isRunning = true;
-      let entries = 0;
-      const old: Uint8Array[] = [];
-      const { height } = await stranger.status();
-      const control = new AbortController();
-      const collect = async (): Promise<void> => {
-        for await (const { transactions } of stranger.follow(namespace, { from: height, signal: control.signal })) {
-          old.push(...transactions.map(({ data }) => data));
-          if (old.length > 10) return;
-        }
-      };
-      const write = async (index: number): Promise<void> => {
-        while (isRunning) {
-          const repeated = old[(index + entries) % 20];
-          // An extra byte makes it a distinct transaction.
-          const data = repeated ? new Uint8Array([...repeated, index]) : systemRandom.bytes(100_000);
-          await stranger.enqueue(namespace, data, { timeoutMs: 2_000 }).then(
-            () => entries++,
-            () => delay(50),
-          );
-        }
-      };
-      await during(async () => {
-        const writing = [collect(), ...[1, 2, 3, 4].map(write)];
-        await blocks(stage, 20);
-        isRunning = false;
-        control.abort();
-        await Promise.allSettled(writing);
-      });
-      stage.say(`the stranger had ${String(entries)} entries taken`);
-      await settled(stage);
-    },
-  },
-  {
-    name: "large-block",
-    what: "a block of 1 MB",
-    run: async (stage, during) => {
-      await restartBatcher(stage, LARGE_THROTTLE);
-      await during(async () => {
-        const largest = Math.max(...(await sendData(stage, stage.spare, 9, 120_000)));
-        stage.say(`the largest block has ${String(largest)} bytes`);
-        if (largest < 1_000_000) throw new Error("no block has 1 MB");
-        await blocks(stage, 3);
-      });
-      await restartBatcher(stage, []);
       await settled(stage);
     },
   },

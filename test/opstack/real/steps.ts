@@ -14,6 +14,9 @@ const ref = z.object({ number: z.number() });
 const syncStatus = z.object({ unsafe_l2: ref, safe_l2: ref });
 const amount = z.string().transform(BigInt);
 const sized = z.object({ size: z.string().transform(Number) });
+const sidecarStatus = z.object({ head: z.object({ number: z.string().transform(Number) }) });
+const LATE_MS_MAX = 3_000;
+const SETTLE_MS = 120_000;
 /** Since Isthmus, a transaction pays at least this much for each byte that is not zero. */
 const FLOOR_GAS_PER_BYTE = 40;
 const TRANSFER_GAS = 21_000;
@@ -32,33 +35,45 @@ export async function balanceOf({ rpc }: NodeSet, account: string): Promise<bigi
   return amount.parse(await rpc.call("eth_getBalance", [account, "latest"]));
 }
 
-/** Waits until every set has the newest block, and every sequencer builds. */
+/** Waits until the chain keeps up with the clock, every set has the newest block, and every sequencer builds. */
 export async function settled(stage: Stage): Promise<void> {
-  for (const set of stage.chain.sets) {
-    await until(
-      `${set.name} works`,
-      async () => {
-        if (!set.services.node.isRunning()) return false;
-        const isBehind = (await headOf(set)) + 1 < (stage.reader.newest()?.number ?? 0);
-        return !isBehind && (!set.isSequencer || (await set.node.call("admin_sequencerActive", [])) === true);
-      },
-      120_000,
-    );
+  const { reader, chain } = stage;
+  const isOnTime = (): boolean => Date.now() - (reader.newest()?.timestamp ?? 0) * 1_000 < LATE_MS_MAX;
+  await until("the chain has caught up with the clock", isOnTime, SETTLE_MS);
+  for (const set of chain.sets)
+    await until(`${set.name} works`, () => works(set, reader.newest()?.number ?? 0), SETTLE_MS);
+}
+
+async function works(set: ChainSet, newest: number): Promise<boolean> {
+  const heads = [await headOf(set)];
+  // op-node goes on calling itself active while its sidecar restarts.
+  if (set.sidecar?.isRunning() === true) {
+    const response = await fetch(`${set.sidecarUrl}/status`, { signal: AbortSignal.timeout(LATE_MS_MAX) });
+    heads.push(sidecarStatus.parse(await response.json()).head.number);
   }
+  if (Math.min(...heads) + 1 < newest) return false;
+  return !set.isSequencer || (await set.node.call("admin_sequencerActive", [])) === true;
+}
+
+/** Freezes the op-nodes of all other sequencers while `act` runs, which is much faster than restarting them. */
+export async function asOnlySequencer(stage: Stage, set: ChainSet, act: () => Promise<void>): Promise<void> {
+  const others = stage.chain.sets.filter((one) => one.isSequencer && one !== set && one.services.node.isRunning());
+  const signal = (name: NodeJS.Signals): void => {
+    for (const { services } of others) services.node.process()?.signal(name);
+  };
+  signal("SIGSTOP");
+  try {
+    await until(`${set.name} builds`, () => stage.active() === set);
+    await act();
+  } finally {
+    signal("SIGCONT");
+  }
+  await settled(stage);
 }
 
 /** Makes a sequencer the last submitter, so that it has the next turn. */
 export async function putInCharge(stage: Stage, set: ChainSet): Promise<void> {
-  if (stage.active() === set) return;
-  // Freezing is much faster than a restart.
-  const other = stage.active().services.node.process();
-  other?.signal("SIGSTOP");
-  try {
-    await until(`${set.name} builds`, () => stage.active() === set);
-  } finally {
-    other?.signal("SIGCONT");
-  }
-  await settled(stage);
+  if (stage.active() !== set) await asOnlySequencer(stage, set, () => Promise.resolve());
 }
 
 /** Restarts op-node and the sidecar with a different execution client. */
