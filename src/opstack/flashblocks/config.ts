@@ -42,7 +42,7 @@ export const FLASHBLOCKS_FIELDS = {
 
 export type FlashblocksConfig = Values<typeof FLASHBLOCKS_FIELDS>;
 
-export const FLASHBLOCKS_RELATION: Relation<FlashblocksConfig & { readonly sequencer: boolean }> = {
-  sentence: "flashblocksUrl needs sequencer: true, because only a sequencer has a stream",
-  holds: ({ flashblocksUrl, sequencer }) => flashblocksUrl === null || sequencer,
+export const FLASHBLOCKS_RELATION: Relation<FlashblocksConfig & Record<"sequencer" | "referenceOnly", boolean>> = {
+  sentence: "flashblocksUrl needs sequencer without referenceOnly, because other blocks are never confirmed",
+  holds: ({ flashblocksUrl, sequencer, referenceOnly }) => flashblocksUrl === null || (sequencer && !referenceOnly),
 };
