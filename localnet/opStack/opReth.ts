@@ -42,6 +42,8 @@ function argumentsFor(setup: ClientSetup): readonly string[] {
     ...["--authrpc.addr", host, "--authrpc.port", String(ports.engine), "--authrpc.jwtsecret", jwtFile],
     // By default, a transaction that arrives after block building has started waits for the next block.
     ...["--builder.interval", "200ms"],
+    // The tests check the order of old blocks again, which needs their state.
+    ...["--rpc.eth-proof-window", "1000"],
     // The default is 4 GB, and several clients share this machine.
     ...["--engine.cross-block-cache-size", "64"],
   ];
