@@ -17,7 +17,7 @@ import { blocks, type Stage } from "./world.ts";
 const AWAY_MS = 5_000;
 const OUTAGE_MS = 20_000;
 /** Long enough for a new chain to start and catch up with the clock. */
-const FORK_AFTER_SECONDS = 25;
+const FORK_AFTER_SECONDS = 35;
 
 /** Runs on the shared chain before anything else, while that chain is new. */
 export const FIRST_START: Scenario = {
@@ -268,7 +268,16 @@ export const FAULT_SCENARIOS: readonly Scenario[] = [
   {
     name: "fork",
     what: "Karst activates, and the active sequencer was not updated",
-    chain: { forks: { afterSeconds: { karst: FORK_AFTER_SECONDS } }, isOutdated: (index) => index === 0 },
+    chain: {
+      forks: { afterSeconds: { karst: FORK_AFTER_SECONDS } },
+      isOutdated: (index) => index === 0,
+      // Only a checker that builds blocks can sign Karst's first two, so the reader's set builds them for reference.
+      sequencers: 3,
+      followers: 0,
+      configure: (set, sets) => {
+        if (set === sets.at(-1)) set.links.sidecar = { referenceOnly: "true" };
+      },
+    },
     gapMsMax: FORK_GAP_MS_MAX,
     run: async (stage, during) => {
       const { karst } = stage.chain.spec.forks;
