@@ -2,7 +2,7 @@ import { steadyOf } from "./judgement.ts";
 import { FOOTPRINT_GAS_LIMIT, sendHardCases } from "./orderedFootprint.ts";
 import { checkBlocks, orderByCommittee } from "./ordering.ts";
 import type { Scenario } from "./scenario.ts";
-import { killActive, settled } from "./steps.ts";
+import { killActive } from "./steps.ts";
 import { blocks } from "./world.ts";
 
 /** Chains whose transactions Crema orders. */
@@ -14,7 +14,6 @@ export const ORDER_SCENARIOS: readonly Scenario[] = [
     run: async (stage, during) => {
       await blocks(stage, 3);
       await orderByCommittee(stage);
-      await settled(stage);
       const from = (stage.reader.newest()?.number ?? 0) + 2;
       await during(async () => {
         const sinceMs = performance.now();
@@ -42,8 +41,6 @@ export const ORDER_SCENARIOS: readonly Scenario[] = [
     run: async (stage, during) => {
       await blocks(stage, 3);
       await orderByCommittee(stage);
-      await settled(stage);
-      await blocks(stage, 2);
       await during(() => sendHardCases(stage));
     },
   },

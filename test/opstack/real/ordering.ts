@@ -19,7 +19,8 @@ import { createOrderCheck } from "../../../src/opstack/ordering/createOrderCheck
 import { NamespaceReader } from "../../../src/opstack/ordering/namespaceReader.ts";
 import { unpack } from "../../../src/opstack/payload.ts";
 import { GENESIS_HEIGHT, NamespaceId } from "../../../src/protocol/scalars.ts";
-import type { Stage } from "./world.ts";
+import { restartNode, settled } from "./steps.ts";
+import { blocks, type Stage } from "./world.ts";
 
 const CHECK_MS = 5_000;
 const POLL_MS = 50;
@@ -28,12 +29,18 @@ const POLL_MS = 50;
 export async function orderByCommittee(stage: Stage): Promise<void> {
   const sequencers = stage.chain.sets.filter(({ isSequencer }) => isSequencer);
   stage.targets = await Promise.all(sequencers.map((set) => startOrdering(stage, set)));
+  // One at a time, so that the chain always has a sequencer.
+  for (const set of sequencers) {
+    await restartNode(set);
+    await settled(stage);
+  }
   // From now on, checkers sign only blocks that follow the committee's order.
   const { chain, network } = stage;
   const { serial, signatures, checkers, forks } = chain.settings;
   const settings = { serial: serial + 1, signatures, checkers, forks, order: "committee" as const };
   const crema = { client: await network.client(0), genesisHash: network.book.genesisHash };
   await publishSettings(crema, chain.spec.chainId, chain.owner, settings);
+  await blocks(stage, 2);
 }
 
 /** The set as users see it from now on. */
@@ -70,8 +77,6 @@ async function startOrdering({ chain, processes, layout, network }: Stage, set: 
   );
   await ordering.start();
   set.links.engine = `http://127.0.0.1:${String(enginePort)}`;
-  await set.services.node.kill();
-  await set.services.node.start();
   return { ...set, rpc };
 }
 
