@@ -64,6 +64,11 @@ export function parsePayload(value: unknown): Payload | undefined {
   return { ...block, fields: parsed.data, envelope: value };
 }
 
+/** A little more than the size of a payload as JSON, in a request. */
+export function jsonBytesOf({ fields }: Payload): number {
+  return fields.executionPayload.transactions.reduce((sum, { length }) => sum + length + 3, 8 * 1024);
+}
+
 function isDeeperThan(value: unknown, levels: number): boolean {
   if (typeof value !== "object" || value === null) return false;
   return levels === 0 || Object.values(value).some((inner) => isDeeperThan(inner, levels - 1));

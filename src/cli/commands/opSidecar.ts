@@ -10,7 +10,8 @@ import { addJsonOption } from "./sharedOptions.ts";
 /** `crema op-sidecar`: lets Crema confirm the blocks of an OP Stack chain. */
 export function addOpSidecar(program: Command): void {
   const group = program.command("op-sidecar").description("let Crema confirm the blocks of an OP Stack chain");
-  for (const add of [addOpRun, addOpStatus, addOpKeygen, addOpSettings, addOpRestart]) add(group);
+  for (const add of [addOpRun, addOpStatus, addOpKeygen, addOpSettings, addOpRestart, addOpLeave, addOpReturn])
+    add(group);
 }
 
 /** `crema op-sidecar run`. */
@@ -75,6 +76,28 @@ function addOpRestart(group: Command): void {
     .requiredOption("--op-node <url>", "RPC address of an op-node of the chain, preferably a follower's", httpUrl)
     .option("--from <number>", "block to continue from (default: the latest that op-node and L1 agree on)", wholeNumber)
     .action(lazy(async () => (await import("../opStack/restart.ts")).restart));
+}
+
+/** `crema op-sidecar leave`: lets a sequencer go on without Crema. */
+function addOpLeave(group: Command): void {
+  addPublishOptions(group.command("leave"))
+    .description("stop confirming the chain's blocks, so that one sequencer can go on without Crema")
+    .option("--op-node <url>", "RPC address of the op-node that will go on alone", httpUrl)
+    .option("--chain-id <id>", "id of the chain, if there is no --op-node", wholeNumber)
+    .option(
+      "--sidecar <url...>",
+      "the address that op-node uses for each checker's sidecar; this works while Crema is down",
+      (url, earlier: readonly string[] | undefined) => [...(earlier ?? []), httpUrl(url)],
+    )
+    .action(lazy(async () => (await import("../opStack/leave.ts")).leave));
+}
+
+/** `crema op-sidecar return`. */
+function addOpReturn(group: Command): void {
+  addPublishOptions(group.command("return"))
+    .description("confirm the chain's blocks again, after the ones that were built without Crema")
+    .requiredOption("--op-node <url>", "RPC address of the op-node that went on alone", httpUrl)
+    .action(lazy(async () => (await import("../opStack/restart.ts")).returnToCrema));
 }
 
 function addPublishOptions(command: Command): Command {

@@ -9,6 +9,7 @@ import { messageOf } from "../../base/runtime/errors.ts";
 import { writeFileDurably } from "../../base/storage/durableFile.ts";
 import { openBls } from "../../node/setup/openBls.ts";
 import * as Draft from "../../opstack/chain/draft.ts";
+import { submitDraft } from "../../opstack/chain/publication.ts";
 import * as Settings from "../../opstack/chain/settings.ts";
 import { survey, type Survey } from "../../opstack/chain/survey.ts";
 import type { Client } from "../../sdk/client.ts";
@@ -25,10 +26,7 @@ export interface PublishOptions extends ReportOptions {
   readonly yes?: boolean;
 }
 
-/** The settings were submitted, but different ones took effect. */
-class PublicationError extends Error {
-  override readonly name = "PublicationError";
-}
+export const NO_SETTINGS = "this owner has not published settings for the chain yet: run `crema op-sidecar settings`";
 
 export async function ownerOf({ owner, ownerKey }: PublishOptions): Promise<Uint8Array> {
   if (ownerKey !== undefined) return (await readKeyFile(ownerKey)).publicKey;
@@ -57,8 +55,12 @@ export function readDraft(path: string): Draft.Draft {
   }
 }
 
-/** Shows the changes, signs them with the owner's key, and submits them or writes them to a file. */
-export async function publish(prepared: Draft.Draft, options: PublishOptions): Promise<void> {
+/** Shows the changes, signs them with the owner's key, and submits them or writes them to a file. `recheck` runs after the prompt. */
+export async function publish(
+  prepared: Draft.Draft,
+  options: PublishOptions,
+  recheck?: () => Promise<void>,
+): Promise<void> {
   const changes = Draft.describe(prepared);
   for (const change of changes) printNotice(change);
   let draft = prepared;
@@ -66,6 +68,7 @@ export async function publish(prepared: Draft.Draft, options: PublishOptions): P
     await agree("Sign these settings?", options);
     draft = Draft.sign(draft, (await readKeyFile(options.ownerKey)).seed);
   }
+  await recheck?.();
   const { serial } = draft.settings;
   const value = { serial, hash: Settings.hashOf(draft.settings), isSigned: draft.signature !== undefined, changes };
   if (options.out !== undefined) {
@@ -82,16 +85,12 @@ export async function publish(prepared: Draft.Draft, options: PublishOptions): P
 }
 
 async function submit(draft: Draft.Draft, options: PublishOptions): Promise<void> {
-  const { chain, settings } = draft;
-  const entry = Draft.toEntry(draft);
-  if (entry === undefined)
+  if (draft.signature === undefined)
     throw new ConfigError(["pass --owner-key to sign the settings, or --out to sign them elsewhere"]);
   const { client, genesis } = await openNetwork(options);
-  if (genesis !== chain.genesis) throw new ConfigError(["these settings were prepared for another Crema network"]);
-  await client.submit(chain.namespace, entry);
-  const { settings: inForce } = await surveyNow(client, chain);
-  if (inForce?.hash === Settings.hashOf(settings)) return;
-  throw new PublicationError(`settings ${String(inForce?.settings.serial)} were published first: prepare yours again`);
+  if (genesis !== draft.chain.genesis)
+    throw new ConfigError(["these settings were prepared for another Crema network"]);
+  await submitDraft({ client, nowMs: () => systemClock.wallMs(), signal: new AbortController().signal }, draft);
 }
 
 export function surveyNow(
@@ -102,7 +101,7 @@ export function surveyNow(
   return survey(client, chain, timeMs, new AbortController().signal);
 }
 
-async function agree(question: string, { yes, json }: PublishOptions): Promise<void> {
+export async function agree(question: string, { yes, json }: PublishOptions): Promise<void> {
   if (yes === true) return;
   if (!canAsk() || json === true) throw new ConfigError(["cannot ask for confirmation here: add --yes"]);
   if (!/^y(es)?$/i.test(await ask(`${question} [y/N] `))) throw new ConfigError(["nothing was signed"]);

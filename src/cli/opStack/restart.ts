@@ -1,8 +1,9 @@
 import { ConfigError } from "../../base/config/configTable.ts";
 import { printNotice } from "../../base/program/terminal.ts";
 import { continueChain, type Continuation } from "../../opstack/chain/continuation.ts";
-import { queryOpNode } from "./opNode.ts";
-import { openNetwork, ownerOf, publish, surveyNow, type PublishOptions } from "./publish.ts";
+import * as Draft from "../../opstack/chain/draft.ts";
+import { queryOpNode, requireStandstill, type ChainView } from "./opNode.ts";
+import { NO_SETTINGS, openNetwork, ownerOf, publish, surveyNow, type PublishOptions } from "./publish.ts";
 
 interface Options extends PublishOptions {
   readonly opNode: string;
@@ -12,38 +13,58 @@ interface Options extends PublishOptions {
 /** L1 can move past the chosen block before the settings are in force. */
 const ROUNDS_MAX = 3;
 
+/** `crema op-sidecar restart`. */
 export async function restart(options: Options): Promise<void> {
-  let choice = options.from;
-  for (let round = 0; round < ROUNDS_MAX; round++) {
-    const from = await propose(options, choice);
-    if (options.out !== undefined) return;
-    const { safe } = (await queryOpNode(options.opNode)).heads;
-    if (safe.number <= from.number) return;
-    printNotice(
-      `L1 has reached block ${String(safe.number)} in the meantime, so the chain has to continue from there.`,
-    );
-    choice = undefined;
-  }
+  await continueFrom(options, await queryOpNode(options.opNode), options.from);
 }
 
-async function propose(options: Options, choice: bigint | undefined): Promise<Continuation["from"]> {
+/** `crema op-sidecar return`: a restart from op-node's newest block. */
+export async function returnToCrema(options: Options): Promise<void> {
   const node = await queryOpNode(options.opNode);
+  await continueFrom(options, node, node.heads.unsafe.number);
+}
+
+async function continueFrom(options: Options, first: ChainView, choice: bigint | undefined): Promise<void> {
   const { client, genesis } = await openNetwork(options);
-  const chain = { genesis, namespace: node.namespace, owner: await ownerOf(options) };
-  const found = await surveyNow(client, chain, 1_000n * node.heads.safe.timestamp);
-  const present = found.settings?.settings;
-  if (present === undefined) {
-    throw new ConfigError(["this owner has not published settings for the chain yet: run `crema op-sidecar settings`"]);
+  const chain = { genesis, namespace: first.namespace, owner: await ownerOf(options) };
+  let node = first;
+  for (let round = 0; round < ROUNDS_MAX; round++) {
+    const { safe, unsafe } = node.heads;
+    const surveyMs = 1_000n * safe.timestamp;
+    const found = await surveyNow(client, chain, surveyMs);
+    const present = found.settings?.settings;
+    if (present === undefined) throw new ConfigError([NO_SETTINGS]);
+    const isConfirmed = ({ number, hash }: Continuation["from"]): boolean => found.blocks.get(number)?.hash === hash;
+    if (round > 0) {
+      // L1 has only followed the chain, which is running again.
+      if (isConfirmed(safe)) return;
+      printNotice(
+        `L1 has reached block ${String(safe.number)} in the meantime, so the chain has to continue from there.`,
+      );
+    }
+    const { from, reason, lost } = await continueChain(
+      found,
+      node.heads,
+      round === 0 ? choice : undefined,
+      node.hashAt,
+    );
+    const notes = [`Why block ${String(from.number)}: ${reason}.`, describeLoss(lost)];
+    const isOutside = !isConfirmed(unsafe) && unsafe.hash !== safe.hash;
+    if (isOutside && from.number < unsafe.number) {
+      const range = `${String(from.number + 1n)} to ${String(unsafe.number)}`;
+      notes.push(`op-node's blocks ${range} are dropped. To keep them, use \`crema op-sidecar return\`.`);
+    }
+    const draft = Draft.continuing({ chain, present, notes }, from, { head: found.head, surveyMs: Number(surveyMs) });
+    const view = node;
+    await publish(
+      draft,
+      options,
+      isOutside && from.hash === unsafe.hash ? () => requireStandstill(view, from) : undefined,
+    );
+    if (options.out !== undefined) return;
+    node = await queryOpNode(options.opNode);
+    if (node.heads.safe.number <= from.number) return;
   }
-  const { from, reason, lost } = await continueChain(found, node.heads, choice, node.hashAt);
-  const settings = {
-    ...present,
-    serial: present.serial + 1,
-    continueFrom: { number: Number(from.number), hash: from.hash },
-  };
-  const notes = [`Why block ${String(from.number)}: ${reason}.`, describeLoss(lost)];
-  await publish({ chain, present, settings, notes, signature: undefined }, options);
-  return from;
 }
 
 function describeLoss(lost: Continuation["lost"]): string {

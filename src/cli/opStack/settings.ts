@@ -7,10 +7,12 @@ import { lowerHex } from "../../base/config/spelling.ts";
 import { readTextFile } from "../../base/config/textFile.ts";
 import { warnOfInput } from "../../base/config/warnings.ts";
 import { parseYamlDocument } from "../../base/config/yamlDocument.ts";
+import { printNotice } from "../../base/program/terminal.ts";
+import type { Draft } from "../../opstack/chain/draft.ts";
 import * as Settings from "../../opstack/chain/settings.ts";
-import { ENTRIES_2, isSwitch } from "../../opstack/chain/switches.ts";
+import { ENTRIES_2, isSuspended, isSwitch } from "../../opstack/chain/switches.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
-import { queryOpNode, type ChainView } from "./opNode.ts";
+import { queryOpNode, requireStandstill, type ChainView } from "./opNode.ts";
 import { ORDERERS } from "./orderers.ts";
 import { openNetwork, ownerOf, publish, readDraft, surveyNow, type PublishOptions } from "./publish.ts";
 
@@ -26,6 +28,9 @@ interface Options extends PublishOptions {
   readonly entryFormat?: number;
 }
 
+const UNGUARDED =
+  "These settings abandon whatever is confirmed before they take effect. `crema op-sidecar restart` fails instead.";
+
 /** The settings file. YAML is read as text, because an unquoted `0x…` would become a number. */
 const fileSchema = z.strictObject({
   signatures: z.coerce.number().optional(),
@@ -39,7 +44,19 @@ type Requested = FileSettings & { readonly removed: readonly string[]; readonly 
 
 /** `crema op-sidecar settings`. */
 export async function changeSettings(options: Options): Promise<void> {
-  await (options.in === undefined ? prepare(options) : publish(readDraft(options.in), options));
+  await (options.in === undefined ? prepare(options) : resume(readDraft(options.in), options));
+}
+
+async function resume(draft: Draft, options: Options): Promise<void> {
+  const { present, settings, expected } = draft;
+  const named = settings.continueFrom;
+  if (named !== undefined && present !== undefined && expected === undefined) printNotice(`warning: ${UNGUARDED}`);
+  await publish(draft, options, async () => {
+    if (named === undefined || expected === undefined || options.opNode === undefined) return;
+    // Only a block beyond the confirmed head can have been built without Crema.
+    if (named.number <= (expected.head?.number ?? -1n)) return;
+    await requireStandstill(await queryOpNode(options.opNode), { number: BigInt(named.number), hash: named.hash });
+  });
 }
 
 async function prepare(options: Options): Promise<void> {
@@ -57,7 +74,11 @@ async function prepare(options: Options): Promise<void> {
     { ...requested, entryFormat: options.entryFormat ?? (isNew ? 2 : undefined) },
     node,
   );
-  await publish({ chain, present, settings, notes: [], signature: undefined }, options);
+  const notes = [
+    ...(isSuspended(settings) ? ["The chain stays suspended until `crema op-sidecar return`."] : []),
+    ...(present !== undefined && settings.continueFrom !== undefined ? [UNGUARDED] : []),
+  ];
+  await publish({ chain, present, settings, notes, signature: undefined }, options);
 }
 
 /** Options take precedence over the file. */

@@ -29,3 +29,12 @@ export function isSuspended({ forks }: Forks): boolean {
 export function isSwitch(fork: string): boolean {
   return fork.startsWith("crema_");
 }
+
+/** LEAVE-1: the same settings for a suspended chain. `time` must be in the past, for the sake of sidecars that see a fork in it. */
+export function suspended({ signatures, checkers, forks, order }: Settings, serial: number, time: number): Settings {
+  return { serial, signatures, checkers, forks: { ...forks, [SUSPENDED]: time }, ...(order && { order }) };
+}
+
+export function withoutSuspension(forks: Settings["forks"]): Settings["forks"] {
+  return Object.fromEntries(Object.entries(forks).filter(([name]) => name !== SUSPENDED));
+}

@@ -9,6 +9,7 @@ import type { Checker } from "./checker.ts";
 import type { Confirmed } from "./confirmed.ts";
 import type { Halt } from "./halt.ts";
 import { PATIENCE_MS } from "./judge.ts";
+import type { RollCall } from "./rollCall.ts";
 import type { SigningJudge } from "./signingJudge.ts";
 
 /** Minimum interval between two blocks from the same checker on the same parent. */
@@ -21,6 +22,7 @@ export interface AttesterPorts {
   readonly clock: Clock;
   readonly checker: Checker;
   readonly halt: Halt;
+  readonly rollCall?: RollCall;
 }
 
 export type Attestation =
@@ -52,10 +54,10 @@ export class Attester {
 
   /** `request` is the block entry, signed by the requesting checker. That signature is verified before any expensive work. */
   async attest(request: Uint8Array, signal: AbortSignal): Promise<Attestation> {
-    const { chain, confirmed, judge, checker, halt, clock } = this.#ports;
+    const { chain, confirmed, judge, checker, halt, rollCall, clock } = this.#ports;
     const entry = Entry.decodeRequest(request);
     if (entry === undefined) return refused("the request is not a block entry");
-    const why = halt.reason;
+    const why = halt.reason ?? rollCall?.away;
     if (why !== undefined) return refused(why, false);
     const own = checker.seat();
     if (own === undefined) return refused("this sidecar is not a checker", false);
@@ -86,7 +88,7 @@ export class Attester {
       const verdict = await judge.judge(payload, limit.signal);
       if (verdict.kind === "unknown") return refused(verdict.reason, false);
       if (verdict.kind === "invalid") return refused(`${verdict.rule}: ${verdict.reason}`);
-      const since = halt.reason;
+      const since = (await rollCall?.objection(payload)) ?? halt.reason;
       if (since !== undefined) return refused(since, false);
       const signature = checker.sign(Entry.blockMessage(chain, entry, submitter));
       return { kind: "signed", signature: { checker: own.place, signature } };

@@ -16,6 +16,11 @@ export class Confirmed {
   #isCaughtUp = false;
   /** Timestamp of the newest Crema block that was read. */
   #cremaMs = 0n;
+  readonly #abandoned = new Set<Hash>();
+  /** When the last two blocks were confirmed, by Crema's timestamps. */
+  #confirmedMs: readonly [older: number, newer: number] = [0, 0];
+  #continuedMs = 0;
+  #hasNewSettings = false;
 
   constructor(state: ConfirmedChain) {
     this.#state = state;
@@ -24,13 +29,47 @@ export class Confirmed {
 
   take({ state, outcome, isNewest, header }: ReadStep): void {
     this.#cremaMs = header.timestamp;
-    // CHAIN-5: the blocks before the new head may also have changed.
-    if (outcome?.kind === "settings" && state.head !== this.#state.head) this.#hashes.clear();
+    if (outcome?.kind === "block") {
+      this.#confirmedMs = [this.#confirmedMs[1], this.cremaMs];
+      this.#hasNewSettings = false;
+    } else if (outcome?.kind === "settings") {
+      this.#hasNewSettings = state.hasBegun;
+      if (state.head !== this.#state.head) this.#continue(state.head);
+    }
     const isNews = state !== this.#state || (isNewest && !this.#isCaughtUp);
     this.#state = state;
     this.#remember(state.head);
     if (isNewest) this.#isCaughtUp = true;
     if (isNews) this.#changed.notify();
+  }
+
+  /** CHAIN-5: the blocks before the new head may also have changed. */
+  #continue(head: BlockId): void {
+    // A reader that has not begun starts from a block that may never have been confirmed.
+    for (const [number, hash] of this.#hashes) if (this.hasBegun && number >= head.number) this.#abandoned.add(hash);
+    keepNewest(this.#abandoned, HASHES_MAX);
+    this.#hashes.clear();
+    this.#continuedMs = this.cremaMs;
+  }
+
+  /** Whether the owner has given up this block after it was confirmed. */
+  wasAbandoned(hash: Hash): boolean {
+    return this.#abandoned.has(hash);
+  }
+
+  /** Whether two blocks were confirmed after this time. */
+  hasMovedSince(timeMs: number): boolean {
+    return this.#confirmedMs[0] > timeMs;
+  }
+
+  /** When the owner last named a block to continue from, or 0 if this reader has not seen that. */
+  get continuedMs(): number {
+    return this.#continuedMs;
+  }
+
+  /** Whether the owner has published settings since the last confirmed block. */
+  get hasNewSettings(): boolean {
+    return this.#hasNewSettings;
   }
 
   #remember({ number, hash }: BlockId): void {

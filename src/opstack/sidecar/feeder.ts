@@ -5,7 +5,10 @@ import { Notifier } from "../../base/runtime/notifier.ts";
 import { isAborted, timeLimit } from "../../base/runtime/timeLimit.ts";
 import type { BlockEntry, BlockId } from "../chain/entry.ts";
 import { unpack, type Payload } from "../payload.ts";
+import type { Backfill } from "./backfill.ts";
 import type { Confirmed } from "./confirmed.ts";
+import { adopt, fitsOpNode } from "./delivery.ts";
+import type { Engine } from "./engine.ts";
 import type { Halt } from "./halt.ts";
 import type { Judge } from "./judge.ts";
 import type { Metrics } from "./metrics.ts";
@@ -21,6 +24,9 @@ const POLL_MS = 500;
 const OWN_PATIENCE_MS = 5_000;
 /** op-node's queue holds ten blocks. Beyond that, it delays its response. */
 const POSTED_AT_ONCE = 8;
+/** How long op-node may stand before a block that is too large for it, and how long its reset may take. */
+const ADOPTION_PATIENCE_MS = 4_000;
+const ADOPTION_REPEAT_MS = 20_000;
 const CHECKING = "checking confirmed blocks";
 const DELIVERING = "delivering confirmed blocks to op-node";
 
@@ -28,6 +34,8 @@ export interface FeederPorts {
   readonly confirmed: Confirmed;
   readonly judge: Judge;
   readonly opNode: OpNode;
+  readonly engine?: Pick<Engine, "setHead">;
+  readonly backfill?: Pick<Backfill, "want">;
   readonly clock: Clock;
   readonly problems: Problems;
   readonly signal: AbortSignal;
@@ -49,12 +57,14 @@ export class Feeder {
   #bytes = 0;
   #status: SyncStatus | undefined;
   #checked: bigint;
-  /** The namespace does not have the blocks up to this number, so op-node has to get them from L1. */
+  /** The namespace does not have the blocks up to this number, so op-node has to get them from a peer or from L1. */
   #fromL1 = 0n;
   /** op-node's safe head in the previous poll, if it differed from the confirmed block. */
   #contradiction: Hash | undefined;
   /** Changes when the chain continues from another block. */
   #start = Symbol();
+  /** op-node's head while its next block is too large for it, and when to step in. */
+  #stuck: { readonly head: Hash; readonly adoptMs: number } | undefined;
 
   /** `checked` is the number of the last confirmed block that has already been checked. */
   constructor(ports: FeederPorts, status: SyncStatus, checked: bigint) {
@@ -113,6 +123,7 @@ export class Feeder {
     for (const number of this.#held.keys()) if (!isHeld || number > head.number) this.#drop(number);
     if (!isHeld || this.#checked > head.number) this.#checked = head.number;
     if (!isHeld && head.number > (this.#status?.unsafe.number ?? 0n)) this.#fromL1 = head.number;
+    this.#ports.backfill?.want(isHeld ? undefined : head);
     this.#start = Symbol();
     this.#changed.notify();
   }
@@ -127,7 +138,7 @@ export class Feeder {
     const { opNode, halt, metrics, clock } = this.#ports;
     while (this.#checked < number && !isAborted(signal)) await this.#changed.wait({ signal });
     const payload = this.#payload(number);
-    if (payload === undefined || halt.isActive || isAborted(signal)) return;
+    if (payload === undefined || !fitsOpNode(payload) || halt.isActive || isAborted(signal)) return;
     const limit = timeLimit(clock, OWN_PATIENCE_MS, signal);
     // If this fails, the regular delivery sends the block again, and reports the cause.
     await opNode.post(payload, limit.signal).then(
@@ -241,13 +252,29 @@ export class Feeder {
       const payload = unpack(held.entry.body);
       if (payload === undefined) return;
       try {
-        await opNode.post(payload, signal);
-        metrics.posted.inc();
+        if (fitsOpNode(payload)) {
+          await opNode.post(payload, signal);
+          metrics.posted.inc();
+        } else if (payload.parent === unsafe.hash) await this.#bypass(unsafe);
         problems.worked(DELIVERING);
       } catch (error) {
         if (!isAborted(signal)) problems.failed(DELIVERING, error);
         return;
       }
     }
+  }
+
+  /**
+   * PART-6: op-node's next block is too large for its RPC server. The check has put the block in the execution client, so a recent
+   * op-node skips to the next block that it is sent. If that does not happen, the newest checked block is made its head.
+   */
+  async #bypass(head: BlockId): Promise<void> {
+    const { engine, opNode, clock, signal } = this.#ports;
+    const nowMs = clock.monotonicMs();
+    if (this.#stuck?.head !== head.hash) this.#stuck = { head: head.hash, adoptMs: nowMs + ADOPTION_PATIENCE_MS };
+    const newest = this.#held.get(this.#checked)?.entry.hash;
+    if (nowMs < this.#stuck.adoptMs || newest === undefined || engine === undefined) return;
+    await adopt({ engine, opNode }, newest, signal);
+    this.#stuck = { head: head.hash, adoptMs: nowMs + ADOPTION_REPEAT_MS };
   }
 }

@@ -14,6 +14,7 @@ import type { Confirmed } from "./confirmed.ts";
 import type { Halt } from "./halt.ts";
 import type { Peers } from "./peers.ts";
 import { waitForRivals } from "./rivals.ts";
+import type { RollCall } from "./rollCall.ts";
 import type { SigningJudge } from "./signingJudge.ts";
 import { Submitter, type SubmitterPorts } from "./submitter.ts";
 import { distance } from "./turn.ts";
@@ -51,6 +52,7 @@ export interface OffersPorts extends SubmitterPorts {
   readonly peers: Peers;
   readonly checker: Checker;
   readonly halt: Halt;
+  readonly rollCall?: RollCall;
   readonly flashblocks?: Pick<Flashblocks, "standBack"> | undefined;
   /** TURN-1: how long a checker waits for each checker before it. */
   readonly standbyDelayMs: number;
@@ -114,7 +116,8 @@ export class Offers {
       const ended = over.then(() => {
         attempt.abort();
       });
-      const refusal = await this.#attempt(payload, settings, times, attempt.signal);
+      const { leaving = signal } = this.#ports.rollCall ?? {};
+      const refusal = await this.#attempt(payload, settings, times, AbortSignal.any([attempt.signal, leaving]));
       attempt.abort();
       await ended;
       if (refusal !== undefined) return { kind: "refused", reason: refusal };
@@ -136,8 +139,9 @@ export class Offers {
     times: Times,
     signal: AbortSignal,
   ): Promise<string | undefined> {
-    const { checker, judge, clock, confirmed, halt } = this.#ports;
-    if (halt.reason !== undefined) return halt.reason;
+    const { checker, judge, clock, confirmed, halt, rollCall } = this.#ports;
+    const stop = halt.reason ?? rollCall?.away;
+    if (stop !== undefined) return stop;
     if (inForce === undefined) return "the chain has no settings yet";
     if (!confirmed.hasBegun) return "the chain's settings have to name a block to continue from";
     const own = checker.seat();
@@ -149,6 +153,8 @@ export class Offers {
     if (verdict.kind === "invalid") return `${verdict.rule}: ${verdict.reason}`;
     if (verdict.kind === "unknown") return this.#pause(signal, `it cannot be checked: ${verdict.reason}`);
     this.#measure("check", beganMs);
+    const objection = await rollCall?.objection(payload);
+    if (objection !== undefined) return this.#pause(signal, objection);
 
     const places = distance(own.place, confirmed.state.submitter, settings.checkers.length);
     const dueMs = Math.max(Number(payload.timestamp) * 1_000, times.offeredMs) + places * this.#ports.standbyDelayMs;

@@ -46,6 +46,8 @@ export interface OpNode {
   startSequencer(head: Hash, signal: AbortSignal): Promise<void>;
   /** Can hang if another sequencer has built the newest block. */
   stopSequencer(signal: AbortSignal): Promise<void>;
+  /** Has op-node read its heads from the execution client again. */
+  reset(signal: AbortSignal): Promise<void>;
 }
 
 const TIMEOUT_MS = 5_000;
@@ -65,6 +67,9 @@ export function createOpNode(rpc: Rpc): OpNode {
     isSequencing: async (signal) => (await call("admin_sequencerActive", [], signal)) === true,
     startSequencer: async (head, signal) => {
       await call("admin_startSequencer", [head], signal);
+    },
+    reset: async (signal) => {
+      await call("admin_resetDerivationPipeline", [], signal);
     },
     stopSequencer: async (signal) => {
       await call("admin_stopSequencer", [], signal);

@@ -2,16 +2,25 @@ import * as z from "zod";
 
 import { ED25519_SIGNATURE_BYTES } from "../../base/crypto/ed25519.ts";
 import { verifyEd25519Native } from "../../base/crypto/ed25519Native.ts";
+import type { Hash } from "../../base/crypto/hash.ts";
 import { displayUrl, urlBelow } from "../../base/http/httpAddress.ts";
-import { NoResponseError, sendRequest } from "../../base/http/request.ts";
+import { NoResponseError, sendRequest, type HttpResponse } from "../../base/http/request.ts";
 import { sleep, type Clock } from "../../base/runtime/clock.ts";
 import { messageOf } from "../../base/runtime/errors.ts";
 import { isAborted } from "../../base/runtime/timeLimit.ts";
+import { hashOf } from "../blockHash.ts";
 import * as Entry from "../chain/entry.ts";
 import { keyOf, type Settings } from "../chain/settings.ts";
+import { unpack, type Payload } from "../payload.ts";
 import { PATIENCE_MS } from "./judge.ts";
+import { BLOCKS_BYTES_MAX, decodeBodies, standing, type Standing } from "./peerAnswers.ts";
 
 export const ATTEST_PATH = "/attest";
+export const STANDING_PATH = "/standing";
+export const BLOCKS_PATH = "/blocks";
+const STANDING_TIMEOUT_MS = 1_000;
+const BLOCKS_TIMEOUT_MS = 20_000;
+const NOT_FOUND = 404;
 const ANSWER_BYTES_MAX = 4_096;
 const REASON_LENGTH_MAX = 300;
 const RETRY_MS = 100;
@@ -35,7 +44,7 @@ export interface PeersPorts {
   readonly refused: (checker: string, reason: string, isBroken: boolean) => void;
 }
 
-/** Collects the signatures of other checkers. */
+/** Asks the other checkers for signatures, for where they stand, and for blocks. */
 export class Peers {
   readonly #ports: PeersPorts;
 
@@ -97,6 +106,47 @@ export class Peers {
     });
   }
 
+  /** Undefined if the checker does not answer. Null if it has no URL here, or its version does not know the question. */
+  async standingOf(name: string, signal: AbortSignal): Promise<Standing | null | undefined> {
+    const peer = this.#ports.peers.find((one) => one.name === name);
+    if (peer === undefined) return null;
+    const limits = { timeoutMs: STANDING_TIMEOUT_MS, responseBytesMax: ANSWER_BYTES_MAX };
+    const response = await this.#get(peer, STANDING_PATH, limits, signal).catch(() => undefined);
+    return response?.status === NOT_FOUND ? null : standing.safeParse(response?.json()).data;
+  }
+
+  /**
+   * LEAVE-5: between one and `count` blocks, from `newest` backwards. Each has the hash that its child names, so the peer that
+   * sends them need not be trusted. Rejects if no peer has them.
+   */
+  async blocks(newest: Hash, count: number, signal: AbortSignal): Promise<readonly Payload[]> {
+    const { peers } = this.#ports;
+    const limits = { timeoutMs: BLOCKS_TIMEOUT_MS, responseBytesMax: BLOCKS_BYTES_MAX };
+    const failures: string[] = [];
+    for (const peer of peers) {
+      try {
+        const response = await this.#get(peer, `${BLOCKS_PATH}/${newest}/${String(count)}`, limits, signal);
+        if (!response.isOk) throw new Error(`it returned HTTP ${String(response.status)}`);
+        return verified(decodeBodies(response.bytes).slice(0, count), newest);
+      } catch (error) {
+        signal.throwIfAborted();
+        failures.push(`${peer.name}: ${messageOf(error).slice(0, REASON_LENGTH_MAX)}`);
+      }
+    }
+    const why = peers.length === 0 ? "the setting `peers` is empty" : failures.join("; ");
+    throw new Error(`op-node has to wait for L1, because no peer has sent block ${newest} (${why})`);
+  }
+
+  #get(
+    { url }: Peer,
+    path: string,
+    limits: { readonly timeoutMs: number; readonly responseBytesMax: number },
+    signal: AbortSignal,
+  ): Promise<HttpResponse> {
+    const { clock, fetch } = this.#ports;
+    return sendRequest({ url: urlBelow(url, path), ...limits, signal, clock, fetch, redirect: "manual" });
+  }
+
   /** Resolves to undefined if the refusal is final, or when the signal aborts. */
   async #ask(peer: Peer, request: Uint8Array, signal: AbortSignal): Promise<Uint8Array | undefined> {
     const { clock, refused } = this.#ports;
@@ -140,4 +190,15 @@ export class Peers {
     if (data === undefined) throw new Error(`unexpected response with status ${String(response.status)}`);
     return data;
   }
+}
+
+function verified(bodies: readonly Uint8Array[], newest: Hash): readonly Payload[] {
+  if (bodies.length === 0) throw new Error("it does not have the block");
+  let next = newest;
+  return bodies.map((body) => {
+    const payload = unpack(body);
+    if (payload?.hash !== next || hashOf(payload) !== next) throw new Error(`its data does not have the hash ${next}`);
+    next = payload.parent;
+    return payload;
+  });
 }

@@ -9,9 +9,12 @@ import { ProblemError } from "../../sdk/errors.ts";
 import { READING_CREMA } from "../../sdk/service/cremaProblems.ts";
 import type { Checkpoints } from "../chain/checkpoint.ts";
 import type { Chain } from "../chain/confirmedChain.ts";
+import type { BlockId } from "../chain/entry.ts";
 import { readChain, type ReadStep, type Start } from "../chain/readChain.ts";
+import { unpack } from "../payload.ts";
 import type { Checker } from "./checker.ts";
 import type { Confirmed } from "./confirmed.ts";
+import { DEPARTURE_MARGIN_MS, type Departure } from "./departure.ts";
 import type { Feeder } from "./feeder.ts";
 import { forkDifference } from "./forks.ts";
 import type { Halt } from "./halt.ts";
@@ -32,6 +35,7 @@ export interface ReaderPorts {
   readonly checker: Checker;
   readonly feeder: Feeder;
   readonly halt: Halt;
+  readonly departure?: Pick<Departure, "sinceMs" | "endIfBefore">;
   readonly obstacles: Obstacles;
   readonly problems: Problems;
   readonly metrics: Metrics;
@@ -105,11 +109,13 @@ export class Reader {
   }
 
   #take(step: ReadStep): void {
-    const { confirmed, checker, feeder, halt, obstacles, metrics } = this.#ports;
+    const { confirmed, checker, feeder, halt, departure, obstacles, metrics } = this.#ports;
     const { state, outcome } = step;
     const { head } = confirmed;
-    if (outcome?.kind === "block") obstacles.clear();
+    if (outcome?.kind === "block" || outcome?.kind === "settings") obstacles.clear();
     this.#report(step);
+    // This comes first, because whoever waits for `confirmed` then looks at the departure.
+    if (departure?.sinceMs !== undefined) departure.endIfBefore(lastOnCremaMs(step, head));
     confirmed.take(step);
     metrics.isChecker.set(checker.seat() === undefined ? 0 : 1);
     if (outcome?.kind === "settings" && state.head !== head) {
@@ -145,4 +151,11 @@ export class Reader {
     } else if (outcome?.kind === "ignored") metrics.ignored.inc({ reason: outcome.why });
     metrics.cremaHeight.set(Number(header.height));
   }
+}
+
+/** LEAVE-2: a time at which this step shows the chain to have been on Crema, or 0. `before` is the head before the step. */
+function lastOnCremaMs({ state, outcome, header }: ReadStep, before: BlockId): number {
+  if (outcome?.kind === "settings" && state.head !== before) return Number(header.timestamp);
+  if (outcome?.kind !== "block") return 0;
+  return Number(unpack(outcome.entry.body)?.timestamp ?? 0n) * 1_000 - DEPARTURE_MARGIN_MS;
 }
