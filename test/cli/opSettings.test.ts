@@ -40,6 +40,15 @@ describe("crema op-sidecar settings", () => {
     });
   });
 
+  it("CHAIN-8: keeps Crema's switches, which op-node does not list", () => {
+    const switched = changed(first, { ...nothing, entryFormat: 2 }, undefined);
+    expect(switched.forks).toEqual({ granite: 0, crema_entries_2: 0 });
+    const away = { ...switched, forks: { ...switched.forks, crema_suspended: 0 } };
+    const updated = { ...node, forks: { karst: 9 } };
+    expect(changed(away, nothing, updated).forks).toEqual({ karst: 9, crema_entries_2: 0, crema_suspended: 0 });
+    expect(changed(switched, { ...nothing, entryFormat: 1 }, node).forks).toEqual({ granite: 0 });
+  });
+
   it("rejects invalid changes", () => {
     expect(() => changed(first, { removed: ["rome"] }, undefined)).toThrow("there is no checker rome");
     expect(() => changed(first, { removed: ["paris"] }, undefined)).toThrow(Settings.SettingsError);

@@ -5,7 +5,7 @@ import { createRpc, RpcRefusedError } from "../../base/http/rpcClient.ts";
 import { sleep, systemClock } from "../../base/runtime/clock.ts";
 import type { BlockId } from "../../opstack/chain/entry.ts";
 import { PublicationError } from "../../opstack/chain/publication.ts";
-import { parseRollupConfig } from "../../opstack/checks/rollupConfig.ts";
+import { forkWarnings, readSchedule } from "../../opstack/checks/schedule.ts";
 import { createOpNode, type SyncStatus } from "../../opstack/sidecar/opNode.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
 
@@ -21,6 +21,8 @@ export interface ChainView {
   readonly namespace: NamespaceId;
   /** The activation time of each fork, in seconds. */
   readonly forks: Readonly<Record<string, number>>;
+  /** What the owner should know about them. */
+  readonly warnings: readonly string[];
   readonly blockTimeMs: number;
   readonly heads: SyncStatus;
   /** Asks for the heads again. */
@@ -31,14 +33,15 @@ export interface ChainView {
 
 export async function queryOpNode(url: string): Promise<ChainView> {
   const rpc = createRpc({ url });
-  const config = await rpc.call("optimism_rollupConfig", []);
-  const forks = [...parseRollupConfig(config).forks].map(([fork, time]): [string, number] => [fork, Number(time)]);
-  const { l2_chain_id: chainId, block_time: blockTime } = chainSchema.parse(config);
+  const schedule = await readSchedule(rpc);
+  const forks = [...schedule.config.forks].map(([fork, time]): [string, number] => [fork, Number(time)]);
+  const { l2_chain_id: chainId, block_time: blockTime } = chainSchema.parse(schedule.answer);
   const status = (): Promise<SyncStatus> => createOpNode(rpc).status(new AbortController().signal);
   return {
     namespace: NamespaceId(chainId),
     blockTimeMs: 1_000 * blockTime,
     forks: Object.fromEntries(forks),
+    warnings: forkWarnings(schedule, systemClock.wallMs()),
     heads: await status(),
     status,
     hashAt: async (number) => {

@@ -7,7 +7,6 @@ import { lowerHex } from "../../base/config/spelling.ts";
 import { readTextFile } from "../../base/config/textFile.ts";
 import { warnOfInput } from "../../base/config/warnings.ts";
 import { parseYamlDocument } from "../../base/config/yamlDocument.ts";
-import { printNotice } from "../../base/program/terminal.ts";
 import type { Draft } from "../../opstack/chain/draft.ts";
 import * as Settings from "../../opstack/chain/settings.ts";
 import { ENTRIES_2, isSuspended, isSwitch } from "../../opstack/chain/switches.ts";
@@ -50,7 +49,7 @@ export async function changeSettings(options: Options): Promise<void> {
 async function resume(draft: Draft, options: Options): Promise<void> {
   const { present, settings, expected } = draft;
   const named = settings.continueFrom;
-  if (named !== undefined && present !== undefined && expected === undefined) printNotice(`warning: ${UNGUARDED}`);
+  if (named !== undefined && present !== undefined && expected === undefined) warnOfInput(UNGUARDED);
   await publish(draft, options, async () => {
     if (named === undefined || expected === undefined || options.opNode === undefined) return;
     // Only a block beyond the confirmed head can have been built without Crema.
@@ -63,6 +62,7 @@ async function prepare(options: Options): Promise<void> {
   const node = options.opNode === undefined ? undefined : await queryOpNode(options.opNode);
   const namespace = node?.namespace ?? (options.chainId === undefined ? undefined : NamespaceId(options.chainId));
   if (namespace === undefined) throw new ConfigError(["pass --op-node or --chain-id"]);
+  for (const warning of node?.warnings ?? []) warnOfInput(warning);
   const owner = await ownerOf(options);
   const { client, genesis } = await openNetwork(options);
   const chain = { genesis, namespace, owner };

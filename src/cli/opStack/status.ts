@@ -8,6 +8,7 @@ import { readSidecarStatus, readSignerStatus } from "../../opstack/statusDocumen
 const answer = z.looseObject({
   status: z.string(),
   isReady: z.boolean(),
+  forks: z.array(z.looseObject({ warning: z.string() })).optional(),
   lease: z.looseObject({ warning: z.string().optional() }).optional(),
 });
 const signerAnswer = z.looseObject({ status: z.string(), ready: z.boolean() });
@@ -23,6 +24,7 @@ export async function showStatus({ url, json }: Options): Promise<void> {
   const status = await readSidecarStatus({ url, fetch, timeoutMs: TIMEOUT_MS }, answer);
   print(json === true ? JSON.stringify(status) : status.status);
   if (json !== true && status.lease?.warning !== undefined) printNotice(`warning: ${status.lease.warning}`);
+  if (json !== true) for (const { warning } of status.forks ?? []) printNotice(`warning: ${warning}`);
   if (!status.isReady) setExitCode(EXIT_FAILURE);
 }
 

@@ -30,7 +30,7 @@ const schema = z
     forks: z.record(z.string().regex(/^[a-z][a-z0-9_]{0,31}$/), z.int().min(0)),
     /**
      * If present, the committee orders the user transactions, and checkers sign only blocks that follow that order (ORDER-1 to
-     * ORDER-4).
+     * ORDER-7).
      */
     order: z.literal("committee").optional(),
     /** CHAIN-5: the block that the chain continues from. */

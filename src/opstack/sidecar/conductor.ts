@@ -16,6 +16,7 @@ import {
   type Answer,
   type RpcLimits,
 } from "../rpcServer.ts";
+import type { Departure } from "./departure.ts";
 import type { Metrics } from "./metrics.ts";
 import { NotConfirmedError, type Sidecar } from "./sidecar.ts";
 import type { Status } from "./status.ts";
@@ -23,6 +24,7 @@ import type { Status } from "./status.ts";
 export interface ConductorPorts {
   readonly sidecar: Pick<Sidecar, "commit">;
   readonly status: Pick<Status, "mayStart" | "isReady" | "isHelpless" | "report">;
+  readonly departure?: Pick<Departure, "begin">;
   readonly metrics: Metrics;
   readonly logger: Logger;
 }
@@ -48,7 +50,13 @@ export function createConductor(ports: ConductorPorts): FastifyInstance {
   return app;
 }
 
-async function answer({ method, params }: Call, { sidecar, status, logger }: ConductorPorts): Promise<Answer> {
+async function answer(
+  { method, params }: Call,
+  { sidecar, status, departure, logger }: ConductorPorts,
+): Promise<Answer> {
+  // LEAVE-2: `crema op-sidecar leave` calls this.
+  if (method === "crema_leave" && departure !== undefined)
+    return { result: { notRecorded: departure.begin() ?? null } };
   switch (method) {
     case "conductor_leader":
       return { result: status.mayStart() };

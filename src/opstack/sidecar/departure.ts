@@ -10,6 +10,11 @@ import { writeFileDurably } from "../../base/storage/durableFile.ts";
 /** A block whose timestamp is this much later than a departure cannot have been signed before it, even with skewed clocks. */
 export const DEPARTURE_MARGIN_MS = 5_000;
 
+/** The record of a departure cannot be read. */
+class DepartureError extends SetupError {
+  override readonly name = "DepartureError";
+}
+
 export interface DeparturePorts {
   /** Null if the sidecar has no data directory. */
   readonly dataDir: string | null;
@@ -27,7 +32,7 @@ export class Departure {
   #sinceMs: number | undefined;
   #control = new AbortController();
 
-  /** Throws `SetupError` if there is a record that cannot be read, because ignoring it could fork the chain. */
+  /** Throws `DepartureError` if there is a record that cannot be read, because ignoring it could fork the chain. */
   constructor(ports: DeparturePorts) {
     this.#ports = ports;
     this.#file = ports.dataDir === null ? undefined : join(ports.dataDir, "departure");
@@ -84,9 +89,10 @@ function load(file: string): number | undefined {
   } catch (error) {
     // A sidecar runs even if its data directory is unusable. `begin` then says that nothing was recorded.
     if (["ENOENT", "ENOTDIR", "EACCES"].includes(codeOf(error) ?? "")) return undefined;
-    throw new SetupError(`${file} cannot be read: ${messageOf(error)}. ${advice}`);
+    throw new DepartureError(`${file} cannot be read: ${messageOf(error)}. ${advice}`);
   }
   const sinceMs = Date.parse(text.trim());
-  if (Number.isNaN(sinceMs)) throw new SetupError(`${file} must hold the time when the chain left Crema. ${advice}`);
+  if (Number.isNaN(sinceMs))
+    throw new DepartureError(`${file} must hold the time when the chain left Crema. ${advice}`);
   return sinceMs;
 }

@@ -2,6 +2,7 @@ import * as z from "zod";
 
 import { ZERO_HASH, type Hash } from "../../base/crypto/hash.ts";
 import { callFor, type Rpc } from "../../base/http/rpcClient.ts";
+import { EngineMethod } from "../checks/engineMethod.ts";
 import { hash, parsePayload, type Payload } from "../payload.ts";
 
 /** What a sidecar asks of its execution client to move blocks that op-node cannot take the usual way. */
@@ -31,6 +32,7 @@ const envelope = z.object({ executionPayload: z.looseObject({}), parentBeaconBlo
 export function createEngine(rpc: Rpc): Engine {
   const call = <S extends z.ZodType>(schema: S, method: string, params: readonly unknown[], signal: AbortSignal) =>
     callFor(rpc, schema, method, params, { signal, timeoutMs: TIMEOUT_MS });
+  const newPayload = new EngineMethod(rpc, "engine_newPayload");
   return {
     has: async (block, signal) => (await call(header, "eth_getBlockByHash", [block, false], signal)) !== null,
     payload: async (block, signal) => {
@@ -42,10 +44,15 @@ export function createEngine(rpc: Rpc): Engine {
     },
     execute: async (payload, signal) => {
       const { executionPayload, parentBeaconBlockRoot } = envelope.parse(payload.envelope);
-      const params = [executionPayload, [], parentBeaconBlockRoot];
-      const answer = await ("withdrawalsRoot" in executionPayload
-        ? call(status, "engine_newPayloadV4", [...params, []], signal)
-        : call(status, "engine_newPayloadV3", params, signal));
+      const answer = await newPayload.call(
+        {
+          era: Object.keys(executionPayload).length,
+          params: (version) => [executionPayload, [], parentBeaconBlockRoot, ...(version > 3 ? [[]] : [])],
+          schema: status,
+          isProof: (result) => result.status === "VALID",
+        },
+        { signal, timeoutMs: TIMEOUT_MS },
+      );
       requireValid(answer, payload.hash);
     },
     setHead: async (block, signal) => {

@@ -26,9 +26,12 @@ import { createOrderCheck } from "../ordering/createOrderCheck.ts";
 import { NamespaceReader } from "../ordering/namespaceReader.ts";
 import type { CheckerKey } from "./checker.ts";
 import { buildsBlocks, type SidecarConfig } from "./config.ts";
+import { Departure } from "./departure.ts";
+import { createEngine, type Engine } from "./engine.ts";
 import { ForkWatch } from "./forkWatch.ts";
 import { createMetrics, type Metrics } from "./metrics.ts";
 import { createOpNode, type OpNode } from "./opNode.ts";
+import { PeerAnswers } from "./peerAnswers.ts";
 import type { SessionPorts } from "./session.ts";
 
 const chainConfig = z.looseObject({ l2_chain_id: z.int().positive(), block_time: z.int().positive() });
@@ -56,6 +59,9 @@ export class Resources {
   readonly problems: Problems;
   readonly key: CheckerKey | undefined;
   readonly opNode: OpNode;
+  readonly engine: Engine;
+  readonly departure: Departure;
+  readonly answers: PeerAnswers;
   readonly lease: LeaseWatch;
   readonly forkWatch: ForkWatch;
   /** Undefined unless the settings name a stream. */
@@ -82,6 +88,9 @@ export class Resources {
     this.problems = new Problems(log, clock);
     this.key = seed && { seed, publicKey: submitterOf(seed) };
     this.opNode = createOpNode(nodeRpc);
+    this.engine = createEngine(this.#engine);
+    this.departure = new Departure({ dataDir: config.dataDir, clock, logger });
+    this.answers = new PeerAnswers({ opNode: this.opNode, engine: this.engine, departure: this.departure, clock });
     const read = (signal: AbortSignal): Promise<Schedule> => readSchedule(nodeRpc, signal, config.unknownForks ?? []);
     this.forkWatch = new ForkWatch({ read, role: roleOf(config), clock, logger: log });
     const { problems, metrics } = this;

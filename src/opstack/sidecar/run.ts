@@ -15,8 +15,14 @@ export async function runSidecar(config: SidecarConfig, log: Logger, stop: Abort
   const ended = new AbortController();
   const signal = AbortSignal.any([stop, ended.signal]);
   const sidecar = new Sidecar(resources, signal);
-  const conductor = createConductor({ sidecar, status: new Status(sidecar, resources), metrics, logger });
-  const peerServer = await createPeerServer(sidecar);
+  const conductor = createConductor({
+    sidecar,
+    departure: resources.departure,
+    status: new Status(sidecar, resources),
+    metrics,
+    logger,
+  });
+  const peerServer = await createPeerServer(sidecar, resources.answers);
   resources.flashblocks?.addPeerRoute(peerServer);
   try {
     const { rpcHost, rpcPort, peerHost, peerPort } = config;

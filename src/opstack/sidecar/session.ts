@@ -13,8 +13,11 @@ import { References } from "../checks/references.ts";
 import type { Flashblocks } from "../flashblocks/flashblocks.ts";
 import type { Payload } from "../payload.ts";
 import { Attester } from "./attestation.ts";
+import { Backfill } from "./backfill.ts";
 import { Checker, type CheckerKey } from "./checker.ts";
 import { Confirmed } from "./confirmed.ts";
+import type { Departure } from "./departure.ts";
+import type { Engine } from "./engine.ts";
 import { Feeder } from "./feeder.ts";
 import { forkDifference, type ForkDifference } from "./forks.ts";
 import type { Halt } from "./halt.ts";
@@ -23,9 +26,11 @@ import type { Metrics } from "./metrics.ts";
 import { Obstacles } from "./obstacles.ts";
 import { Offers, type OfferResult } from "./offers.ts";
 import type { OpNode, SyncStatus } from "./opNode.ts";
+import type { PeerAnswers } from "./peerAnswers.ts";
 import type { Peers } from "./peers.ts";
 import { Reader, type ReaderStart } from "./reader.ts";
 import { repeatSettings } from "./repeatSettings.ts";
+import { RollCall } from "./rollCall.ts";
 import { SigningJudge } from "./signingJudge.ts";
 import { chainView } from "./turn.ts";
 import { Unjudged, type Doubt } from "./unjudged.ts";
@@ -71,6 +76,9 @@ export interface SessionPorts {
   /** Undefined if the sidecar has no data directory. */
   readonly checkpoints: Pick<Checkpoints, "newestNotAbove" | "take" | "clear"> | undefined;
   readonly halt: Halt;
+  readonly engine: Engine;
+  readonly departure: Departure;
+  readonly answers: PeerAnswers;
 }
 
 /** Connects and runs a sidecar's components. A new session starts when op-node needs blocks that are no longer in memory, or has a new fork schedule. */
@@ -81,6 +89,8 @@ export class Session {
   readonly offers: Offers;
   readonly attester: Attester;
   readonly feeder: Feeder;
+  readonly rollCall: RollCall;
+  readonly #backfill: Backfill;
   readonly #references: References;
   readonly #unjudged: Unjudged;
   readonly #watchdog: Watchdog;
@@ -116,12 +126,20 @@ export class Session {
     const ownJudge = new SigningJudge({ confirmed, judge, orderJudge, isWithholding: isReferenceOnly });
     this.#references = references;
     this.#unjudged = unjudged;
-    const offers = new Offers({ ...ports, confirmed, checker, judge: ownJudge, obstacles, signal });
-    const feeder = new Feeder({ ...ports, confirmed, judge: readerJudge, offers, problems, signal }, status, checked);
+    const rollCall = new RollCall({ ...ports, confirmed, checker, signal });
+    const backfill = new Backfill({ ...ports, confirmed, problems, signal });
+    this.rollCall = rollCall;
+    this.#backfill = backfill;
+    const offers = new Offers({ ...ports, rollCall, confirmed, checker, judge: ownJudge, obstacles, signal });
+    const feeder = new Feeder(
+      { ...ports, backfill, confirmed, judge: readerJudge, offers, problems, signal },
+      status,
+      checked,
+    );
     this.offers = offers;
     this.feeder = feeder;
-    this.attester = new Attester({ ...ports, confirmed, checker, judge: signingJudge });
-    this.#watchdog = new Watchdog({ ...ports, confirmed, offers, feeder, references, problems, signal });
+    this.attester = new Attester({ ...ports, rollCall, confirmed, checker, judge: signingJudge });
+    this.#watchdog = new Watchdog({ ...ports, rollCall, confirmed, offers, feeder, references, problems, signal });
     this.#reader = new Reader({ ...ports, confirmed, checker, feeder, obstacles, problems, signal }, start);
   }
 
@@ -202,6 +220,7 @@ export class Session {
       this.#reader.run().then(() => this.#control.abort()),
       repeatSettings({ ...this.#ports, confirmed, checker, signal: this.#signal }),
       this.feeder.run(),
+      this.#backfill.run(),
       this.#untilBlocksAreMissing(),
     ];
     const { untilNewSchedule, flashblocks, halt } = this.#ports;

@@ -24,7 +24,12 @@ export class Status {
     return !halt.isActive && session?.confirmed.isCaughtUp === true && session.confirmed.settings !== undefined;
   }
 
+  #hasLeft(): boolean {
+    return this.#resources.departure.sinceMs !== undefined || this.#sidecar.session?.rollCall.away !== undefined;
+  }
+
   isReady(): boolean {
+    if (this.#hasLeft()) return false;
     const { session } = this.#sidecar;
     if (session === undefined || !this.#knowsChain() || !session.confirmed.hasBegun) return false;
     return !this.#lacksSeat() && !session.feeder.hasUnconfirmedHead && this.#problems().length === 0;
@@ -46,6 +51,7 @@ export class Status {
       status: this.#describe(),
       head: head && { number: String(head.number), hash: head.hash },
       isReady: this.isReady(),
+      hasLeft: this.#hasLeft(),
       problems: this.#problems(),
       cannotJudge: doubt && { block: String(doubt.block), cause: doubt.cause, reason: doubt.reason },
       // A fork that is still ahead stops nothing yet, so it does not make the sidecar unready.
@@ -94,6 +100,7 @@ export class Status {
   #describe(): string {
     const { halt, session, refusal } = this.#sidecar;
     const problems = this.#problems();
+    if (this.#hasLeft()) return 'The chain has left Crema, so no blocks are signed. See "crema op-sidecar return".';
     if (halt.reason !== undefined) return `Halted because ${halt.reason}. See "crema op-sidecar restart".`;
     if (problems.length > 0) return describeProblems(problems);
     const opNode = session?.feeder.status;
@@ -110,7 +117,7 @@ export class Status {
       return `Waiting for settings that name a block to continue from: block ${head} was never confirmed.`;
     }
     if (feeder.hasUnconfirmedHead) {
-      return `op-node's newest block ${String(opNode.unsafe.number)} is not confirmed: rewind its execution client to ${head}, as the runbook's page CremaOpStrayHead describes.`;
+      return `op-node's newest block ${String(opNode.unsafe.number)} is not confirmed: rewind its execution client to ${head}, as the runbook's page CremaOpStrayHead describes. If the chain ran without Crema on purpose, use "crema op-sidecar return" instead.`;
     }
     const { sequencer, referenceOnly } = this.#resources.config;
     const isOffering = offers.inFlight > 0 && !referenceOnly;

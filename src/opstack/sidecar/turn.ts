@@ -1,3 +1,4 @@
+import { isSuspended } from "../chain/switches.ts";
 import type { ChainView, Turn } from "../flashblocks/chainView.ts";
 import type { Checker } from "./checker.ts";
 import type { Confirmed } from "./confirmed.ts";
@@ -25,7 +26,13 @@ export interface TurnPorts {
 /** FLASH-1: the checker of rank 0 has the turn. A sidecar that could not get a block confirmed sees no turn at all. */
 function turnOf({ confirmed, checker, halt }: TurnPorts): Turn {
   const seat = checker.seat();
-  if (seat === undefined || halt.isActive || !confirmed.hasBegun || !confirmed.areSettingsFresh)
+  if (
+    seat === undefined ||
+    isSuspended(seat.settings) ||
+    halt.isActive ||
+    !confirmed.hasBegun ||
+    !confirmed.areSettingsFresh
+  )
     return { kind: "none" };
   const { checkers } = seat.settings;
   const isFirst = (place: number): boolean => distance(place, confirmed.state.submitter, checkers.length) === 0;

@@ -14,6 +14,7 @@ import type { Halt } from "./halt.ts";
 import type { Metrics } from "./metrics.ts";
 import type { Offers } from "./offers.ts";
 import type { OpNode, SyncStatus } from "./opNode.ts";
+import type { RollCall } from "./rollCall.ts";
 
 const POLL_MS = 500;
 /** A sequencer is restarted if a block is due and it has offered none for this long. */
@@ -38,6 +39,7 @@ export interface WatchdogPorts {
   readonly offers: Offers;
   readonly references: References;
   readonly halt: Halt;
+  readonly rollCall: Pick<RollCall, "away">;
   readonly metrics: Metrics;
   /** Shell command that restarts op-node, if the operator has set one. */
   readonly restartCommand: string | undefined;
@@ -112,6 +114,11 @@ export class Watchdog {
     const { opNode, confirmed, signal, feeder, offers, halt, metrics, logger, clock } = this.#ports;
     const at = feeder.status;
     if (at === undefined || !confirmed.isCaughtUp) return;
+    // While the chain is away, the operator decides which op-node builds, and that one may have no conductor.
+    if (this.#ports.rollCall.away !== undefined) {
+      this.#refusedMs = undefined;
+      return;
+    }
     const isActive = await opNode.isSequencing(signal);
     if (halt.isActive) {
       if (isActive) await this.#stop();

@@ -3,8 +3,11 @@ import { connect } from "node:net";
 
 import { expect, test } from "vitest";
 
-import { CONNECTIONS_MAX, createPeerServer } from "../../../src/opstack/sidecar/peerServer.ts";
-import { ATTEST_PATH } from "../../../src/opstack/sidecar/peers.ts";
+import { ZERO_HASH } from "../../../src/base/crypto/hash.ts";
+import { Notifier } from "../../../src/base/runtime/notifier.ts";
+import { BLOCKS_AT_ONCE } from "../../../src/opstack/sidecar/peerAnswers.ts";
+import { BLOCK_READERS_MAX, CONNECTIONS_MAX, createPeerServer } from "../../../src/opstack/sidecar/peerServer.ts";
+import { ATTEST_PATH, BLOCKS_PATH } from "../../../src/opstack/sidecar/peers.ts";
 
 const headers = { "content-type": "application/octet-stream" };
 const request = { method: "POST", url: ATTEST_PATH, headers, payload: Buffer.from([2]) } as const;
@@ -49,4 +52,29 @@ test("idle connections cannot lock a checker out", async () => {
   expect(answer.status).toBe(200);
   for (const socket of strangers) socket.destroy();
   await server.close();
+});
+
+test("LEAVE-5: sends blocks to a few addresses at a time, and only as many as one response holds", async () => {
+  const release = new Notifier();
+  let open = 0;
+  const server = await createPeerServer(
+    { attest: () => Promise.reject(new Error("unused")) },
+    {
+      standing: () => Promise.reject(new Error("unused")),
+      blocks: async () => {
+        open += 1;
+        await release.wait({});
+        return Uint8Array.of(0, 0, 0, 0);
+      },
+    },
+  );
+  const ask = async (host: number, count = BLOCKS_AT_ONCE): Promise<number> => {
+    const url = `${BLOCKS_PATH}/${ZERO_HASH}/${String(count)}`;
+    return (await server.inject({ url, remoteAddress: `192.0.2.${String(host)}` })).statusCode;
+  };
+  const served = Array.from({ length: BLOCK_READERS_MAX }, (_, host) => ask(host));
+  await expect.poll(() => open).toBe(BLOCK_READERS_MAX);
+  expect([await ask(0), await ask(99), await ask(99, BLOCKS_AT_ONCE + 1)]).toEqual([429, 429, 400]);
+  release.notify();
+  expect(new Set(await Promise.all(served))).toEqual(new Set([200]));
 });

@@ -6,6 +6,7 @@ import { toHex } from "../../../src/base/codec/hex.ts";
 import { expectPresent } from "../../../src/base/runtime/assert.ts";
 import * as Entry from "../../../src/opstack/chain/entry.ts";
 import { ENTRIES_2 } from "../../../src/opstack/chain/switches.ts";
+import { POSTED_BYTES_MAX } from "../../../src/opstack/sidecar/delivery.ts";
 import { World } from "./world.ts";
 
 const LARGE = toHex(randomBytes(270_000));
@@ -95,4 +96,13 @@ test("PART-1: the format changes with the block that has the time in the setting
   await world.run(10);
   expectLargeBlock(world, 9);
   expect([3n, 4n].map((number) => partsIn(world, number).length)).toEqual([0, 1]);
+});
+
+test("PART-6: a block that op-node's RPC server does not take reaches it through the execution client", async () => {
+  const { world, b, c } = chainOf();
+  // One sequencer is enough, and keeps the test short.
+  b.opNode.stop();
+  world.forced.set(5n, toHex(new Uint8Array(POSTED_BYTES_MAX / 2)));
+  await world.run(12);
+  expect(c.opNode.head.number).toBeGreaterThanOrEqual(11n);
 });

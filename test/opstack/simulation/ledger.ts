@@ -19,6 +19,7 @@ export interface LedgerClient {
   submit(namespace: NamespaceId, data: Uint8Array, options?: CallOptions): Promise<Submission>;
   follow(namespace: NamespaceId, options?: FollowNamespaceOptions): AsyncGenerator<NamespaceContent, void, undefined>;
   heightAt(timestampMs: bigint): Promise<Height>;
+  namespace(): Promise<{ readonly first: Height }>;
   status(): Promise<{ readonly limits: { readonly transactionBytesMax: number } }>;
 }
 
@@ -120,6 +121,7 @@ export class Ledger {
         await travel();
         return { namespace, hash: keccakHash(data) } as Submission;
       },
+      namespace: () => Promise.resolve({ first: Height(0n) }),
       status: async () => {
         await travel();
         return { limits: { transactionBytesMax: this.statedBytesMax } };

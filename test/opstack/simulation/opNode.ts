@@ -2,7 +2,9 @@ import { toHex, type Hex } from "../../../src/base/codec/hex.ts";
 import { keccakHash, type Hash } from "../../../src/base/crypto/hash.ts";
 import { expectPresent } from "../../../src/base/runtime/assert.ts";
 import { sleep, type Clock } from "../../../src/base/runtime/clock.ts";
+import { hashOf } from "../../../src/opstack/blockHash.ts";
 import { parsePayload, type Payload } from "../../../src/opstack/payload.ts";
+import { fitsOpNode } from "../../../src/opstack/sidecar/delivery.ts";
 import type { OpNode, SyncStatus } from "../../../src/opstack/sidecar/opNode.ts";
 
 /** A block's contents, apart from its position in the chain. */
@@ -25,13 +27,16 @@ export function payloadOf(number: bigint, parent: Hash, { transactions, timestam
     timestamp: hexOf(timestamp),
     gasLimit: "0x1c9c380",
     extraData: "0x",
+    ...{ stateRoot: ZERO, receiptsRoot: ZERO, logsBloom: "0x", gasUsed: "0x0", baseFeePerGas: "0x1" },
+    ...{ blobGasUsed: "0x0", excessBlobGas: "0x0" },
     transactions: ["0x7e", ...transactions],
   };
-  const blockHash = keccakHash(new TextEncoder().encode(JSON.stringify(payload)));
-  return expectPresent(
-    parsePayload({ parentBeaconBlockRoot: ZERO, executionPayload: { ...payload, blockHash } }),
-    "a payload",
-  );
+  const named = (blockHash: string | undefined): Payload =>
+    expectPresent(
+      parsePayload({ parentBeaconBlockRoot: ZERO, executionPayload: { ...payload, blockHash } }),
+      "a payload",
+    );
+  return named(hashOf(named(ZERO)));
 }
 
 /** The chain's genesis time, in seconds. */
@@ -76,6 +81,10 @@ export class OpNodeDouble implements OpNode {
   #sealed: Hash | undefined;
   /** Makes the sequencer stall without reporting an error. */
   isSilent = false;
+  /** False while op-node runs without the `--conductor` flags. */
+  hasConductor = true;
+  /** The execution client's chain after its head was set from outside, oldest first. op-node notices it at a reset. */
+  engineChain: readonly Payload[] = [];
   /** Builds a new block after a failed commit, instead of offering the same one again. */
   rebuildsAfterFailure = false;
 
@@ -88,6 +97,10 @@ export class OpNodeDouble implements OpNode {
 
   get head(): Payload {
     return this.#head;
+  }
+
+  blockWith(hash: Hash): Payload | undefined {
+    return [...this.#blocks.values()].findLast((block) => block.hash === hash);
   }
 
   blockAt(number: bigint): Payload | undefined {
@@ -113,6 +126,7 @@ export class OpNodeDouble implements OpNode {
 
   post(payload: Payload): Promise<void> {
     if (!this.#isRunning) return Promise.reject(new Error("no answer"));
+    if (!fitsOpNode(payload)) return Promise.reject(new Error("content length too large"));
     const { number } = payload;
     if (number > this.#head.number && this.#queue.size < QUEUE_MAX) this.#queue.set(number, payload);
     for (;;) {
@@ -126,6 +140,12 @@ export class OpNodeDouble implements OpNode {
     this.#head = payload;
     this.#blocks.set(payload.number, payload);
     for (const number of this.#queue.keys()) if (number <= payload.number) this.#queue.delete(number);
+  }
+
+  reset(): Promise<void> {
+    for (const payload of this.engineChain) this.#adopt(payload);
+    this.engineChain = [];
+    return Promise.resolve();
   }
 
   isSequencing(): Promise<boolean> {
@@ -144,8 +164,9 @@ export class OpNodeDouble implements OpNode {
 
   stopSequencer(): Promise<void> {
     if (!this.#isActive) return Promise.reject(new Error("sequencer not running"));
-    // The real one waits here until its own last block is the head.
-    if (this.#sealed !== undefined && this.#sealed !== this.#head.hash) return Promise.reject(new Error("no answer"));
+    // The real one waits here until its own last block is the head, unless it is told that it is not the leader.
+    const isWaiting = this.#options.mayStart() && this.#sealed !== undefined && this.#sealed !== this.#head.hash;
+    if (isWaiting) return Promise.reject(new Error("no answer"));
     this.#isActive = false;
     return Promise.resolve();
   }
@@ -197,6 +218,7 @@ export class OpNodeDouble implements OpNode {
   /** Two attempts within one time limit. */
   async #commit(payload: Payload): Promise<boolean> {
     const { clock, conductorTimeoutMs, commit } = this.#options;
+    if (!this.hasConductor) return true;
     const attempts = async (): Promise<boolean> => {
       for (let left = 2; left > 0; left--) {
         const isConfirmed = await commit(payload).then(

@@ -1,6 +1,6 @@
 import { toHex, type Hex } from "../../../src/base/codec/hex.ts";
 import { signEd25519 } from "../../../src/base/crypto/ed25519.ts";
-import { keccak256, type Hash } from "../../../src/base/crypto/hash.ts";
+import { keccak256, toHash, type Hash } from "../../../src/base/crypto/hash.ts";
 import { sleep } from "../../../src/base/runtime/clock.ts";
 import { silentLogger } from "../../../src/base/runtime/logger.ts";
 import { systemRandom } from "../../../src/base/runtime/random.ts";
@@ -10,9 +10,12 @@ import * as Settings from "../../../src/opstack/chain/settings.ts";
 import type { BlockCheck, Verdict } from "../../../src/opstack/checks/blockCheck.ts";
 import type { Payload } from "../../../src/opstack/payload.ts";
 import type { Attestation } from "../../../src/opstack/sidecar/attestation.ts";
+import { Departure } from "../../../src/opstack/sidecar/departure.ts";
+import type { Engine } from "../../../src/opstack/sidecar/engine.ts";
 import { Halt } from "../../../src/opstack/sidecar/halt.ts";
 import { createMetrics } from "../../../src/opstack/sidecar/metrics.ts";
-import { ATTEST_PATH, Peers } from "../../../src/opstack/sidecar/peers.ts";
+import { PeerAnswers } from "../../../src/opstack/sidecar/peerAnswers.ts";
+import { ATTEST_PATH, BLOCKS_PATH, Peers, STANDING_PATH } from "../../../src/opstack/sidecar/peers.ts";
 import { Session, type SessionPorts } from "../../../src/opstack/sidecar/session.ts";
 import { NamespaceId } from "../../../src/protocol/scalars.ts";
 import type { Client } from "../../../src/sdk/client.ts";
@@ -34,23 +37,48 @@ const CONDUCTOR_TIMEOUT_MS = 5_000;
 const seedOf = (name: string): Uint8Array => keccak256(new TextEncoder().encode(name));
 
 /** Models an execution client's verdicts. It can check a block only if it knows the parent. */
-class Execution implements BlockCheck {
-  readonly #known = new Set<Hash>();
+class Execution implements BlockCheck, Engine {
+  readonly #known = new Map<Hash, Payload>();
   readonly #clock: ProcessClock;
   readonly #world: World;
+  readonly #opNode: OpNodeDouble;
   /** Reports every block as invalid. */
   isBroken = false;
 
-  constructor(world: World, clock: ProcessClock) {
+  constructor(world: World, clock: ProcessClock, opNode: OpNodeDouble) {
     this.#world = world;
     this.#clock = clock;
-    this.#known.add(world.genesis.hash);
+    this.#opNode = opNode;
+  }
+
+  #find(hash: Hash): Payload | undefined {
+    return this.#known.get(hash) ?? this.#opNode.blockWith(hash);
+  }
+
+  has(hash: Hash): Promise<boolean> {
+    return Promise.resolve(this.#find(hash) !== undefined);
+  }
+
+  payload(hash: Hash): Promise<Payload | undefined> {
+    return Promise.resolve(this.#find(hash));
+  }
+
+  async execute(payload: Payload): Promise<void> {
+    if ((await this.check(payload)).kind !== "valid") throw new Error("the block is not valid");
+  }
+
+  setHead(hash: Hash): Promise<void> {
+    const chain: Payload[] = [];
+    for (let at = this.#find(hash); at && !this.#opNode.blockWith(at.hash); at = this.#find(at.parent))
+      chain.unshift(at);
+    this.#opNode.engineChain = chain;
+    return Promise.resolve();
   }
 
   async check(payload: Payload): Promise<Verdict> {
     await sleep(this.#clock, 5);
-    if (!this.#known.has(payload.parent)) return { kind: "unknown", reason: "the parent is missing" };
-    this.#known.add(payload.hash);
+    if (this.#find(payload.parent) === undefined) return { kind: "unknown", reason: "the parent is missing" };
+    this.#known.set(payload.hash, payload);
     if (this.isBroken || this.#world.wrong.has(payload.hash)) {
       return { kind: "invalid", rule: "execution", reason: "invalid merkle root" };
     }
@@ -73,6 +101,8 @@ export class NodeSet {
   readonly execution: Execution;
   readonly attest: SetOptions["attest"];
   readonly opNode: OpNodeDouble;
+  readonly departure: Departure;
+  answers: PeerAnswers;
   clock: ProcessClock;
   session: Session | undefined;
   isCut = false;
@@ -89,7 +119,9 @@ export class NodeSet {
     this.name = name;
     this.seed = seedOf(name);
     this.clock = new ProcessClock(world.scheduler, ORIGIN_MS, 0);
-    this.execution = new Execution(world, this.clock);
+    // These stand for other processes and for the disk, so they outlive the sidecar.
+    const clock = new ProcessClock(world.scheduler, ORIGIN_MS, 0);
+    this.departure = new Departure({ dataDir: null, clock, logger: silentLogger });
     this.opNode = new OpNodeDouble({
       clock: this.clock,
       genesis: world.genesis,
@@ -100,10 +132,17 @@ export class NodeSet {
         const offerResult = this.halt.isActive ? undefined : await this.session?.commit(payload);
         if (offerResult?.kind !== "confirmed") throw new Error("not confirmed");
       },
-      mayStart: () => this.session?.confirmed.isCaughtUp === true,
+      mayStart: () => this.session?.confirmed.isCaughtUp === true && !this.session.isStopping,
       ...(options.spoil && { spoil: options.spoil }),
     });
+    this.execution = new Execution(world, this.clock, this.opNode);
+    this.answers = this.#newAnswers();
     void this.opNode.run();
+  }
+
+  #newAnswers(): PeerAnswers {
+    const { opNode, execution: engine, departure, clock } = this;
+    return new PeerAnswers({ opNode, engine, departure, clock });
   }
 
   /** Starts or restarts the sidecar. */
@@ -111,6 +150,7 @@ export class NodeSet {
     const world = this.#world;
     const clock = new ProcessClock(world.scheduler, ORIGIN_MS, 0);
     this.clock = clock;
+    this.answers = this.#newAnswers();
     this.#control = new AbortController();
     const { signal } = this.#control;
     const ports: SessionPorts = {
@@ -139,6 +179,9 @@ export class NodeSet {
       restartCommand: undefined,
       checkpoints: this.checkpoints,
       halt: this.halt,
+      engine: this.execution,
+      departure: this.departure,
+      answers: this.answers,
     };
     let checked = 0n;
     while (!signal.aborted) {
@@ -196,6 +239,11 @@ export class World {
     this.chain = { genesis, namespace: NamespaceId(901n), owner: submitterOf(this.owner) };
   }
 
+  get ownerClient(): Client {
+    const clock = new ProcessClock(this.scheduler, ORIGIN_MS, 0);
+    return this.ledger.client(clock, CREMA_LATENCY_MS, () => false) as unknown as Client;
+  }
+
   add(name: string, options: SetOptions = { isSequencer: true }): NodeSet {
     const set = new NodeSet(this, name, options);
     this.sets.push(set);
@@ -230,8 +278,14 @@ export class World {
   async request(from: NodeSet, url: URL, init: RequestInit | undefined): Promise<Response> {
     const to = this.sets.find(({ name }) => name === url.hostname);
     await sleep(from.clock, PEER_LATENCY_MS);
-    if (to?.session === undefined || to.isCut || from.isCut || url.pathname !== `${PEER_PREFIX}${ATTEST_PATH}`)
-      throw new Error("no answer");
+    if (to?.session === undefined || to.isCut || from.isCut) throw new Error("no answer");
+    if (url.pathname === `${PEER_PREFIX}${STANDING_PATH}`) return Response.json(await to.answers.standing());
+    if (url.pathname.startsWith(`${PEER_PREFIX}${BLOCKS_PATH}/`)) {
+      const [newest = "", count] = url.pathname.split("/").slice(-2);
+      const bytes = await to.answers.blocks(toHash(newest), Number(count), new AbortController().signal);
+      return new Response(new Uint8Array(bytes));
+    }
+    if (url.pathname !== `${PEER_PREFIX}${ATTEST_PATH}`) throw new Error("no answer");
     const request = new Uint8Array(init?.body as Uint8Array<ArrayBuffer>);
     const answer = to.attest?.(request) ?? (await to.session.attester.attest(request, new AbortController().signal));
     await sleep(from.clock, PEER_LATENCY_MS);
