@@ -22,7 +22,7 @@ export interface AttesterPorts {
   readonly clock: Clock;
   readonly checker: Checker;
   readonly halt: Halt;
-  readonly rollCall?: RollCall;
+  readonly rollCall: RollCall;
 }
 
 export type Attestation =
@@ -57,7 +57,7 @@ export class Attester {
     const { chain, confirmed, judge, checker, halt, rollCall, clock } = this.#ports;
     const entry = Entry.decodeRequest(request);
     if (entry === undefined) return refused("the request is not a block entry");
-    const why = halt.reason ?? rollCall?.away;
+    const why = halt.reason ?? rollCall.away;
     if (why !== undefined) return refused(why, false);
     const own = checker.seat();
     if (own === undefined) return refused("this sidecar is not a checker", false);
@@ -88,7 +88,7 @@ export class Attester {
       const verdict = await judge.judge(payload, limit.signal);
       if (verdict.kind === "unknown") return refused(verdict.reason, false);
       if (verdict.kind === "invalid") return refused(`${verdict.rule}: ${verdict.reason}`);
-      const since = (await rollCall?.objection(payload)) ?? halt.reason;
+      const since = (await rollCall.objection(payload)) ?? halt.reason;
       if (since !== undefined) return refused(since, false);
       const signature = checker.sign(Entry.blockMessage(chain, entry, submitter));
       return { kind: "signed", signature: { checker: own.place, signature } };

@@ -34,8 +34,8 @@ export interface FeederPorts {
   readonly confirmed: Confirmed;
   readonly judge: Judge;
   readonly opNode: OpNode;
-  readonly engine?: Pick<Engine, "setHead">;
-  readonly backfill?: Pick<Backfill, "want">;
+  readonly engine: Pick<Engine, "setHead">;
+  readonly backfill: Pick<Backfill, "want">;
   readonly clock: Clock;
   readonly problems: Problems;
   readonly signal: AbortSignal;
@@ -123,7 +123,7 @@ export class Feeder {
     for (const number of this.#held.keys()) if (!isHeld || number > head.number) this.#drop(number);
     if (!isHeld || this.#checked > head.number) this.#checked = head.number;
     if (!isHeld && head.number > (this.#status?.unsafe.number ?? 0n)) this.#fromL1 = head.number;
-    this.#ports.backfill?.want(isHeld ? undefined : head);
+    this.#ports.backfill.want(isHeld ? undefined : head);
     this.#start = Symbol();
     this.#changed.notify();
   }
@@ -273,7 +273,7 @@ export class Feeder {
     const nowMs = clock.monotonicMs();
     if (this.#stuck?.head !== head.hash) this.#stuck = { head: head.hash, adoptMs: nowMs + ADOPTION_PATIENCE_MS };
     const newest = this.#held.get(this.#checked)?.entry.hash;
-    if (nowMs < this.#stuck.adoptMs || newest === undefined || engine === undefined) return;
+    if (nowMs < this.#stuck.adoptMs || newest === undefined) return;
     await adopt({ engine, opNode }, newest, signal);
     this.#stuck = { head: head.hash, adoptMs: nowMs + ADOPTION_REPEAT_MS };
   }

@@ -52,7 +52,7 @@ export interface OffersPorts extends SubmitterPorts {
   readonly peers: Peers;
   readonly checker: Checker;
   readonly halt: Halt;
-  readonly rollCall?: RollCall;
+  readonly rollCall: RollCall;
   readonly flashblocks?: Pick<Flashblocks, "standBack"> | undefined;
   /** TURN-1: how long a checker waits for each checker before it. */
   readonly standbyDelayMs: number;
@@ -116,7 +116,7 @@ export class Offers {
       const ended = over.then(() => {
         attempt.abort();
       });
-      const { leaving = signal } = this.#ports.rollCall ?? {};
+      const { leaving } = this.#ports.rollCall;
       const refusal = await this.#attempt(payload, settings, times, AbortSignal.any([attempt.signal, leaving]));
       attempt.abort();
       await ended;
@@ -140,7 +140,7 @@ export class Offers {
     signal: AbortSignal,
   ): Promise<string | undefined> {
     const { checker, judge, clock, confirmed, halt, rollCall } = this.#ports;
-    const stop = halt.reason ?? rollCall?.away;
+    const stop = halt.reason ?? rollCall.away;
     if (stop !== undefined) return stop;
     if (inForce === undefined) return "the chain has no settings yet";
     if (!confirmed.hasBegun) return "the chain's settings have to name a block to continue from";
@@ -153,7 +153,7 @@ export class Offers {
     if (verdict.kind === "invalid") return `${verdict.rule}: ${verdict.reason}`;
     if (verdict.kind === "unknown") return this.#pause(signal, `it cannot be checked: ${verdict.reason}`);
     this.#measure("check", beganMs);
-    const objection = await rollCall?.objection(payload);
+    const objection = await rollCall.objection(payload);
     if (objection !== undefined) return this.#pause(signal, objection);
 
     const places = distance(own.place, confirmed.state.submitter, settings.checkers.length);

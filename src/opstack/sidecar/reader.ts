@@ -35,7 +35,7 @@ export interface ReaderPorts {
   readonly checker: Checker;
   readonly feeder: Feeder;
   readonly halt: Halt;
-  readonly departure?: Pick<Departure, "sinceMs" | "endIfBefore">;
+  readonly departure: Pick<Departure, "sinceMs" | "endIfBefore">;
   readonly obstacles: Obstacles;
   readonly problems: Problems;
   readonly metrics: Metrics;
@@ -115,7 +115,7 @@ export class Reader {
     if (outcome?.kind === "block" || outcome?.kind === "settings") obstacles.clear();
     this.#report(step);
     // This comes first, because whoever waits for `confirmed` then looks at the departure.
-    if (departure?.sinceMs !== undefined) departure.endIfBefore(lastOnCremaMs(step, head));
+    if (departure.sinceMs !== undefined) departure.endIfBefore(lastOnCremaMs(step, head));
     confirmed.take(step);
     metrics.isChecker.set(checker.seat() === undefined ? 0 : 1);
     if (outcome?.kind === "settings" && state.head !== head) {

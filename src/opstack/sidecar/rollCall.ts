@@ -40,8 +40,6 @@ export class RollCall {
     { readonly head: BlockId; readonly askedMs: number; readonly objection: Promise<string | undefined> } | undefined;
   /** The head on which nobody objected. */
   #cleared: BlockId | undefined;
-  /** When the wait for absent checkers ends, by the monotonic clock. */
-  #patienceEndsMs: number | undefined;
 
   constructor(ports: RollCallPorts) {
     this.#ports = ports;
@@ -64,9 +62,8 @@ export class RollCall {
   async objection({ timestamp }: Payload): Promise<string | undefined> {
     const { confirmed, answers, clock } = this.#ports;
     const { head } = confirmed;
-    if (confirmed.hasMovedSince(Math.max(answers.startedMs, clock.wallMs() - REST_MS)))
-      this.#patienceEndsMs = undefined;
-    else if (this.#cleared !== head) {
+    const isMoving = confirmed.hasMovedSince(Math.max(answers.startedMs, clock.wallMs() - REST_MS));
+    if (!isMoving && this.#cleared !== head) {
       const askedMs = clock.monotonicMs();
       if (this.#last?.head !== head || askedMs - this.#last.askedMs > REPEAT_MS) {
         this.#last = { head, askedMs, objection: this.#call(head, Number(timestamp) * 1_000) };
@@ -108,19 +105,17 @@ export class RollCall {
 
   /** A checker that does not answer may be the one that went on alone. The wait for it at most doubles the outage. */
   #absence(all: readonly Answer[], dueMs: number): string | undefined {
-    const { confirmed, clock } = this.#ports;
+    const { confirmed, answers, clock } = this.#ports;
     const absent = all.filter(({ standing }) => standing === undefined || standing?.head === null);
-    const pausedMs = clock.wallMs() - dueMs;
+    if (absent.length === 0 || this.#cleared !== undefined || confirmed.hasNewSettings) return undefined;
+    const nowMs = clock.wallMs();
     // Whoever leaves Crema without `leave` stops all sidecars first.
-    const hasWitness = all.some(({ standing }) => (standing?.runningMs ?? 0) > pausedMs + PAUSE_MS_MIN);
-    const nowMs = clock.monotonicMs();
-    if (absent.length === 0 || hasWitness || pausedMs < PAUSE_MS_MIN || confirmed.hasNewSettings) {
-      this.#patienceEndsMs = nowMs;
-    }
-    this.#patienceEndsMs ??= nowMs + Math.min(pausedMs, ABSENCE_MS_MAX);
-    if (nowMs >= this.#patienceEndsMs) return undefined;
+    const hasWitness = all.some(({ standing }) => nowMs - (standing?.runningMs ?? 0) < dueMs - PAUSE_MS_MIN);
+    const pausedMs = answers.startedMs - dueMs;
+    const leftMs = answers.startedMs + Math.min(pausedMs, ABSENCE_MS_MAX) - nowMs;
+    if (hasWitness || pausedMs < PAUSE_MS_MIN || leftMs <= 0) return undefined;
     const names = absent.map(({ name }) => name).join(", ");
-    const seconds = String(Math.ceil((this.#patienceEndsMs - nowMs) / 1_000));
+    const seconds = String(Math.ceil(leftMs / 1_000));
     return `all sidecars were down, and ${names} may have built blocks without Crema: waiting ${seconds} s for an answer, or for new settings`;
   }
 }

@@ -24,7 +24,7 @@ function largeEntryOf(payload: Payload): BlockEntry {
 
 test("blocks that did not fit in the buffer are read again when op-node needs them", async () => {
   const world = new World();
-  const { opNode, halt, clock } = world.add("reader", { isSequencer: false });
+  const { opNode, execution, halt, clock } = world.add("reader", { isSequencer: false });
   const contents = { transactions: [], timestamp: world.genesis.timestamp };
   const first = payloadOf(1n, world.genesis.hash, contents);
   const second = payloadOf(2n, first.hash, contents);
@@ -41,6 +41,8 @@ test("blocks that did not fit in the buffer are read again when op-node needs th
       confirmed,
       judge,
       opNode,
+      engine: execution,
+      backfill: { want: () => undefined },
       clock,
       signal,
       problems: new Problems(silentLogger, clock),

@@ -126,8 +126,7 @@ describe("a chain that has left Crema", () => {
     const from = await goOnAlone(world, a);
     for (const set of world.sets) void set.start();
     const forged = payloadOf(from.number, b.opNode.head.hash, { transactions: [], timestamp: 1n });
-    const { executionPayload } = expectPresent(a.opNode.blockAt(from.number), "the block").fields;
-    const envelope = { executionPayload: { ...executionPayload, parentHash: forged.parent, transactions: ["0x7e"] } };
+    const envelope: unknown = JSON.parse(JSON.stringify(forged.envelope).replace(forged.hash, from.hash));
     const body = expectPresent(packBinary({ ...forged, envelope }), "a body");
     const lie = new Writer().list([body], (writer, each) => writer.bytes(each)).finish();
     vi.spyOn(a.answers, "blocks").mockResolvedValue(lie);
