@@ -1,5 +1,3 @@
-import { readdirSync } from "node:fs";
-
 import { describe, expect, it } from "vitest";
 
 import { expectPresent } from "../../../src/base/runtime/assert.ts";
@@ -12,9 +10,7 @@ import { OpReth } from "./opReth.ts";
 import { readRecording, type Recording } from "./recorded.ts";
 
 const LATER_MS = 1_900_000_000_000;
-const RECORDINGS = readdirSync(new URL("../recorded", import.meta.url))
-  .filter((name) => name.endsWith("-begins.jsonl"))
-  .map((name) => name.replace(".jsonl", ""));
+const RECORDINGS = ["fjord-begins", "holocene-to-lagoon"];
 
 /** Returns a function that checks a block, as a checker does whose op-node has built the same one. */
 function checkerOn(recording: Recording, engine: OpReth): (number: number) => Promise<string> {

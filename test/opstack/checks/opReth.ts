@@ -21,6 +21,8 @@ const payloadSchema = z.looseObject({ blockHash: z.string(), parentHash: z.strin
  */
 export class OpReth implements Rpc {
   readonly #recording: Recording;
+  /** The recorded chain's block numbers, by hash. */
+  readonly #numbers = new Map<unknown, number>();
   /** Blocks that were executed but not made canonical. They are in memory only, and the `eth` API does not show them. */
   readonly #executed = new Set<string>();
   /** The number of the newest canonical block. */
@@ -31,6 +33,10 @@ export class OpReth implements Rpc {
   constructor(recording: Recording, head: number) {
     this.#recording = recording;
     this.head = head;
+    for (const number of recording.numbers) {
+      const { blockHash, parentHash } = payloadSchema.parse(recording.payload(number).executionPayload);
+      this.#numbers.set(blockHash, number).set(parentHash, number - 1);
+    }
   }
 
   /** After a crash, the client also lacks its newest canonical blocks, because it writes them in batches. */
@@ -67,9 +73,6 @@ export class OpReth implements Rpc {
   }
 
   #isCanonical(hash: unknown): boolean {
-    return this.#recording.numbers.some((number) => {
-      const { blockHash, parentHash } = payloadSchema.parse(this.#recording.payload(number).executionPayload);
-      return (hash === blockHash && number <= this.head) || (hash === parentHash && number - 1 <= this.head);
-    });
+    return (this.#numbers.get(hash) ?? Infinity) <= this.head;
   }
 }
