@@ -29,7 +29,7 @@ const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const read = (path: string): string => readFileSync(join(ROOT, path), "utf8");
 const DOCUMENTS = [
   ...["README.md", "relayer/README.md", "docs/integration.md", "docs/op-stack.md"],
-  ...["docs/operating", "docs/runbook"].flatMap((folder) =>
+  ...["docs/operating", "docs/op-stack", "docs/runbook"].flatMap((folder) =>
     readdirSync(join(ROOT, folder)).map((name) => `${folder}/${name}`),
   ),
 ];
