@@ -71,6 +71,9 @@ export const EXAMPLES: Readonly<Record<string, string>> = {
   "op-sidecar settings":
     "--network network.json --owner-key owner.key --op-node http://127.0.0.1:9545 --order committee",
   "op-sidecar restart": "--network network.json --owner-key owner.key --op-node http://127.0.0.1:9545",
+  "op-sidecar leave":
+    "--network network.json --owner-key owner.key --op-node http://127.0.0.1:9545 --sidecar http://127.0.0.1:7300",
+  "op-sidecar return": "--network network.json --owner-key owner.key --op-node http://127.0.0.1:9545",
   "op-order run": "--config order.yaml",
   "op-tags run": "--config tags.yaml",
   "op-signer run": "--config signer.yaml",

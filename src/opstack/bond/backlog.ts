@@ -3,7 +3,8 @@ import { DATA_BLOCKS_MAX } from "../../protocol/rollup/withSequencer.ts";
 import type { Height } from "../../protocol/scalars.ts";
 import type { BlockEntry, BlockId, Layout } from "../chain/entry.ts";
 import type { ReadStep } from "../chain/readChain.ts";
-import { l1OriginOf, PART_BLOCKS_MAX, payloadIn } from "./blockData.ts";
+import { l1OriginOf, payloadIn } from "./blockData.ts";
+import { PART_BLOCKS_MAX } from "./bondFilter.ts";
 
 /** Maximum backlog size. Blocks beyond it are dropped, and read from the namespace again later. */
 export const BACKLOG_MAX = 20_000;

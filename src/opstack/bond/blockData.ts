@@ -20,9 +20,6 @@ export interface Copy {
   readonly body: Uint8Array;
 }
 
-/** BOND-6: the parts of a block may be this many Crema blocks before its statement, because a lane admits them one by one. */
-export const PART_BLOCKS_MAX = 1_024;
-
 const COPY_KIND = 3;
 /** Crema's own limit is lower. */
 const BODY_BYTES_MAX = 16 * 1024 * 1024;

@@ -5,7 +5,10 @@ import * as Statement from "../../protocol/rollup/Statement.ts";
 import { createFilter, DATA_BLOCKS_MAX, type Chain, type Filter } from "../../protocol/rollup/withSequencer.ts";
 import * as Entry from "../chain/entry.ts";
 import { Bodies } from "../chain/parts.ts";
-import { encodeCopy, PART_BLOCKS_MAX, sidecarBlocks } from "./blockData.ts";
+import { encodeCopy, sidecarBlocks } from "./blockData.ts";
+
+/** BOND-6: the parts of a block may be this many Crema blocks before its statement, because a lane admits them one by one. */
+export const PART_BLOCKS_MAX = 1_024;
 
 interface PlacedPart {
   readonly part: Entry.PartEntry;

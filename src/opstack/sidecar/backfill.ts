@@ -43,6 +43,8 @@ export class Backfill {
   readonly #changed = new Notifier();
   /** The goal, and then the newest block of each batch on the way back to op-node's chain. Only these hashes stay in memory. */
   #wanted: BlockId[] = [];
+  /** The newest block that was only executed. op-reth does not admit to having such a block. */
+  #executed: Hash | undefined;
 
   constructor(ports: BackfillPorts) {
     this.#ports = ports;
@@ -95,7 +97,9 @@ export class Backfill {
     const oldest = blocks.at(-1);
     if (oldest === undefined || wanted !== this.#wanted) return;
     const parent = { number: oldest.number - 1n, hash: oldest.parent };
-    if (parent.number > unsafe.number || !(await engine.has(parent.hash, signal))) {
+    const hasParent =
+      parent.hash === this.#executed || (parent.number <= unsafe.number && (await engine.has(parent.hash, signal)));
+    if (!hasParent) {
       if (wanted.length === BATCHES_MAX) throw new Error("too many are missing, so op-node has to get them from L1");
       wanted.push(parent);
       return;
@@ -118,7 +122,10 @@ export class Backfill {
   }
 
   async #execute(blocks: readonly Payload[]): Promise<void> {
+    // After a failure, the client may have restarted and lost the earlier batches.
+    this.#executed = undefined;
     for (const payload of blocks.toReversed()) await this.#ports.engine.execute(payload, this.#ports.signal);
+    this.#executed = blocks[0]?.hash;
   }
 
   /** Resolves to whether op-node reaches the newest block, without its head standing still for `patienceMs`. */

@@ -56,7 +56,6 @@ export interface OffersPorts extends SubmitterPorts {
   readonly flashblocks?: Pick<Flashblocks, "standBack"> | undefined;
   /** TURN-1: how long a checker waits for each checker before it. */
   readonly standbyDelayMs: number;
-  readonly signal: AbortSignal;
 }
 
 /** Gets the blocks of this sidecar's op-node confirmed, unless another sequencer's block is confirmed first. */

@@ -27,6 +27,7 @@ export interface SubmitterPorts {
   readonly logger: Logger;
   readonly obstacles: Obstacles;
   readonly metrics: Metrics;
+  readonly signal: AbortSignal;
 }
 
 /** Submits the entries of a block to Crema, and knows how large they may be. */
@@ -44,13 +45,19 @@ export class Submitter {
    * endpoint responds.
    */
   async entryBytesMax(wanted: number, signal: AbortSignal): Promise<number> {
-    const { client, clock } = this.#ports;
     if (wanted <= this.#smallBytes) return wanted;
-    const askedMs = clock.monotonicMs();
-    if (this.#limit === undefined || askedMs - this.#limit.askedMs > LIMIT_AGE_MS_MAX) {
-      const { limits } = await client.status({ signal });
-      this.#limit = { bytes: limits.transactionBytesMax - LEASED_OVERHEAD_BYTES, askedMs };
-    }
+    const known = this.#limit;
+    if (known === undefined) return this.#ask(signal);
+    // A block does not wait for this. If it fails, the next block asks again.
+    if (this.#ports.clock.monotonicMs() - known.askedMs > LIMIT_AGE_MS_MAX)
+      void this.#ask(this.#ports.signal).catch(() => undefined);
+    return known.bytes;
+  }
+
+  async #ask(signal: AbortSignal): Promise<number> {
+    const { client, clock } = this.#ports;
+    const { limits } = await client.status({ signal });
+    this.#limit = { bytes: limits.transactionBytesMax - LEASED_OVERHEAD_BYTES, askedMs: clock.monotonicMs() };
     return this.#limit.bytes;
   }
 

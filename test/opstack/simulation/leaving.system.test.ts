@@ -121,6 +121,22 @@ describe("a chain that has left Crema", () => {
     await expectReturn(world, from);
   });
 
+  it("LEAVE-5: gives a set that is ahead on another branch the blocks that it needs to check the chain", async () => {
+    const { world, a, b, c } = await runningChain();
+    b.opNode.hasConductor = false;
+    const from = await goOnAlone(world, a);
+    b.opNode.hasConductor = true;
+    for (const set of world.sets) void set.start();
+    const blocks = a.answers.blocks.bind(a.answers);
+    vi.spyOn(a.answers, "blocks").mockImplementation((newest, _count, until) => blocks(newest, 3, until));
+    await submit(world, await prepare(world, from));
+    await world.run(3);
+    expect(b.opNode.head.number).toBeGreaterThan(from.number);
+    expect([(await b.execution.payload(from.hash))?.hash, c.opNode.head.hash]).toEqual([from.hash, from.hash]);
+    // Nothing is confirmed until the operator has decided about the other branch.
+    expect(confirmedNumber(a)).toBe(Number(from.number));
+  });
+
   it("LEAVE-5: takes no block from a peer unless it has the hash that its child names", async () => {
     const { world, a, b, c } = await runningChain();
     const from = await goOnAlone(world, a);

@@ -55,8 +55,9 @@ class Execution implements BlockCheck, Engine {
     return this.#known.get(hash) ?? this.#opNode.blockWith(hash);
   }
 
+  /** Like op-reth, it hides the blocks that were only executed. */
   has(hash: Hash): Promise<boolean> {
-    return Promise.resolve(this.#find(hash) !== undefined);
+    return Promise.resolve(this.#opNode.blockWith(hash) !== undefined);
   }
 
   payload(hash: Hash): Promise<Payload | undefined> {
