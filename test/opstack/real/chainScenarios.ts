@@ -17,6 +17,8 @@ import { blocks, TRANSACTION_BYTES_MAX, type Stage } from "./world.ts";
 
 /** The most that a transaction pool and the deposit contract take, with some room. */
 const DATA_BYTES = 119_000;
+/** Longer than Crema takes to confirm an entry. */
+const IN_FLIGHT_MS = 3_000;
 const MEGABYTE = 1_000_000;
 const blockSchema = z.object({ hash: z.string(), size: z.string().transform(Number) });
 const statusSchema = z.object({ status: z.string(), head: z.object({ number: z.string() }).optional() });
@@ -78,9 +80,19 @@ async function sendZeros(stage: Stage): Promise<void> {
   await until("the follower has the zeros", async () => (await nonce()) === first + count, 60_000);
 }
 
-/** Stops everything but one sequencer, which builds a few blocks without a conductor, and then gets its conductor back. */
-async function goOnAlone({ chain }: Stage, lone: ChainSet, meanwhile?: () => Promise<void>): Promise<void> {
-  await Promise.all(chain.sets.map(async ({ sidecar }) => sidecar?.kill()));
+/**
+ * Stops all sidecars, and lets one sequencer build a few blocks without a conductor. It then gets its conductor back. Returns the
+ * number of the last confirmed block.
+ */
+async function goOnAlone({ chain }: Stage, lone: ChainSet, meanwhile?: () => Promise<void>): Promise<number> {
+  await Promise.all(chain.sets.map(async (set) => (set === lone ? undefined : set.sidecar?.kill())));
+  // A block that is on its way would be lost, unless the lone sequencer gets it first.
+  await until(`${lone.name} has the last confirmed block`, async () => {
+    const head = await headOf(lone);
+    await delay(IN_FLIGHT_MS);
+    return Number((await statusOf(lone)).head?.number) === head;
+  });
+  await lone.sidecar?.kill();
   const before = await headOf(lone);
   lone.links.hasConductor = false;
   await restartNode(lone);
@@ -88,15 +100,16 @@ async function goOnAlone({ chain }: Stage, lone: ChainSet, meanwhile?: () => Pro
   await meanwhile?.();
   lone.links.hasConductor = true;
   await restartNode(lone);
+  return before;
 }
 
 /** Starts these sidecars, and fails if they confirm a block instead of giving the expected reason. */
-async function requireWait(sets: readonly ChainSet[], standby: ChainSet, reason: RegExp): Promise<void> {
-  const before = await headOf(standby);
+async function requireWait(sets: readonly ChainSet[], standby: ChainSet, reason: RegExp, last: number): Promise<void> {
   await Promise.all(sets.map(async ({ sidecar }) => sidecar?.start()));
   await until(`${standby.name} says ${String(reason)}`, async () => reason.test((await statusOf(standby)).status));
   await delay(2_000);
-  if ((await headOf(standby)) !== before) throw new Error("blocks were confirmed before the owner's return");
+  if (Number((await statusOf(standby)).head?.number) !== last)
+    throw new Error("blocks were confirmed before the owner's return");
 }
 
 /** Runs the owner's command, and fails unless every set ends up with the lone sequencer's blocks. */
@@ -147,11 +160,11 @@ export const CHAIN_SCENARIOS: readonly Scenario[] = [
       await chain.batcher?.kill();
 
       await asOwner(stage, "leave", ...owner, "--sidecar", ...chain.sets.map(({ sidecarUrl }) => sidecarUrl));
-      await goOnAlone(stage, lone, async () => {
+      const last = await goOnAlone(stage, lone, async () => {
         const { isOk, output } = await tryAsOwner(stage, "return", ...owner);
         if (isOk || !output.includes("head has moved")) throw new Error("`return` accepted a moving head");
       });
-      await requireWait([standby, follower], standby, /has left Crema/);
+      await requireWait([standby, follower], standby, /has left Crema/, last);
       await lone.sidecar?.start();
       await comeBack(stage, during, lone, "return");
 
@@ -161,8 +174,7 @@ export const CHAIN_SCENARIOS: readonly Scenario[] = [
       const { isOk, output } = await tryAsOwner(stage, "settings", "--in", draft);
       if (isOk || !output.includes("head has moved")) throw new Error("a stale restart was published");
 
-      await goOnAlone(stage, lone);
-      await requireWait(chain.sets, standby, /built without Crema/);
+      await requireWait(chain.sets, standby, /built without Crema/, await goOnAlone(stage, lone));
       await comeBack(stage, during, lone, "restart", "--from", String(await headOf(lone)));
       await chain.batcher?.start();
     },
