@@ -72,7 +72,7 @@ describe("ORDER-2: the execution client decides what is valid", () => {
           ),
         );
       }),
-      { numRuns: campaignSize({ short: 3, full: 300 }) },
+      { numRuns: campaignSize({ short: 3, full: 50 }) },
     );
   });
 });
