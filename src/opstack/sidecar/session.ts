@@ -226,7 +226,8 @@ export class Session {
     const { untilNewSchedule, flashblocks, halt } = this.#ports;
     if (untilNewSchedule !== undefined) work.push(untilNewSchedule(this.#signal).then(() => this.#control.abort()));
     if (flashblocks !== undefined) {
-      work.push(flashblocks.follow(chainView({ confirmed, checker, halt, offers: this.offers }), this.#signal));
+      const view = chainView({ confirmed, checker, halt, rollCall: this.rollCall, offers: this.offers });
+      work.push(flashblocks.follow(view, this.#signal));
     }
     if (this.#ports.isSequencer) work.push(this.#watchdog.run());
     try {

@@ -1,8 +1,8 @@
-import { isSuspended } from "../chain/switches.ts";
 import type { ChainView, Turn } from "../flashblocks/chainView.ts";
 import type { Checker } from "./checker.ts";
 import type { Confirmed } from "./confirmed.ts";
 import type { Halt } from "./halt.ts";
+import type { RollCall } from "./rollCall.ts";
 
 /**
  * TURN-1: a checker's rank after the last submitter. Rank 0 submits immediately.
@@ -20,15 +20,16 @@ export interface TurnPorts {
   readonly confirmed: Confirmed;
   readonly checker: Checker;
   readonly halt: Pick<Halt, "isActive">;
+  readonly rollCall: Pick<RollCall, "away">;
   readonly offers: { readonly inFlight: number };
 }
 
 /** FLASH-1: the checker of rank 0 has the turn. A sidecar that could not get a block confirmed sees no turn at all. */
-function turnOf({ confirmed, checker, halt }: TurnPorts): Turn {
+function turnOf({ confirmed, checker, halt, rollCall }: TurnPorts): Turn {
   const seat = checker.seat();
   if (
     seat === undefined ||
-    isSuspended(seat.settings) ||
+    rollCall.away !== undefined ||
     halt.isActive ||
     !confirmed.hasBegun ||
     !confirmed.areSettingsFresh
