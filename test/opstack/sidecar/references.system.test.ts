@@ -65,7 +65,9 @@ function sequencerOf(set: NodeSet, { staleBuilds = 0 }: Role, stops: string[]): 
       if (block?.parent !== head.hash)
         block = childOf(head, set.name, head.number + 1n === FORK && stale-- > 0 ? 1n : 0n);
       const offered = block;
-      answer = set.session?.commit(offered).then(({ kind }) => kind === "confirmed" && opNode.post(offered));
+      answer = set.session
+        ?.commit(offered)
+        .then(({ kind }) => (kind === "confirmed" ? opNode.post(offered) : undefined));
       await answer;
     }
   }
@@ -73,6 +75,7 @@ function sequencerOf(set: NodeSet, { staleBuilds = 0 }: Role, stops: string[]): 
   return {
     status: () => opNode.status(),
     post: (payload) => opNode.post(payload),
+    reset: () => opNode.reset(),
     isSequencing: () => Promise.resolve(isActive),
     startSequencer: () => Promise.resolve(void (isActive = true)),
     stopSequencer: async () => {
