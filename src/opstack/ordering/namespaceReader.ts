@@ -24,10 +24,13 @@ export interface NamespaceReaderOptions {
 
 /** How far to read ahead of the latest requested block. This bounds memory use, and is enough to see that a block is overdue. */
 const AHEAD_MS = WAIT_MS;
+/** A read that began less than this before the window is continued, because a new one would not be faster. */
+const BEHIND_MS = 10_000n;
 const BACKOFF: Backoff = { firstMs: 500, maxMs: 500 };
 
 interface Reading {
   readonly window: NamespaceWindow;
+  readonly fromMs: bigint;
   readonly stop: () => void;
 }
 
@@ -68,12 +71,14 @@ export class NamespaceReader {
   #readingFor(block: Pick<Terms, "timestamp">): Reading {
     const fromMs = oldestFor(block);
     const present = this.#reading;
-    const isTooOld = present !== undefined && present.window.readToMs !== 0n && present.window.readToMs < fromMs;
+    // A read begins with a Crema block from before its `fromMs`. That alone must not restart it, or it would never get further.
+    const isTooOld = present !== undefined && present.fromMs + BEHIND_MS < fromMs && present.window.readToMs < fromMs;
     if (present?.window.beginsBefore(block) === true && !isTooOld) return present;
     present?.stop();
     const control = new AbortController();
     const reading = {
       window: new NamespaceWindow(fromMs),
+      fromMs,
       stop: () => {
         control.abort();
         this.#changed.notify();

@@ -45,7 +45,8 @@ afterEach(() => {
   for (const reader of readers.splice(0)) reader.close();
 });
 
-function open(faults = { left: 0 }): NamespaceReader {
+/** `offsetMs` is added to the time of every Crema block. */
+function open(faults = { left: 0 }, offsetMs = 0n, onStart = (): void => undefined): NamespaceReader {
   const client = {
     heightAt: (timestampMs: bigint) =>
       Promise.resolve(
@@ -53,20 +54,22 @@ function open(faults = { left: 0 }): NamespaceReader {
           BigInt(
             Math.max(
               0,
-              blocks.findLastIndex(({ timestamp }) => timestamp <= timestampMs),
+              blocks.findLastIndex(({ timestamp }) => timestamp + offsetMs <= timestampMs),
             ),
           ),
         ),
       ),
     follow: async function* (_namespace, { from = 0n, signal: end = signal } = {}) {
+      onStart();
       for (let height = Number(from); height < blocks.length; height++) {
         if (faults.left > 0 && height % 7 === 0) {
           faults.left -= 1;
           throw new Error("no endpoint answered");
         }
+        if (offsetMs > 0n) await nextTurn();
         const { timestamp, data } = blocks[height]!;
         yield {
-          header: { height, timestamp },
+          header: { height, timestamp: timestamp + offsetMs },
           transactions: data.map((each) => ({ data: each })),
         } as unknown as NamespaceContent;
       }
@@ -115,6 +118,16 @@ describe("reading the namespace for blocks", () => {
     expect(await build(reader, NOW + 100n, 8)).toEqual(first);
     // This is far enough back to force a reread.
     expect((await build(reader, NOW + 20n, 0)).slice(0, 3)).toEqual(all.slice(0, 3));
+  });
+
+  it("does not start over because the first Crema block that it reads is older than the window", async () => {
+    const control = new AbortController();
+    let starts = 0;
+    const reader = open({ left: 0 }, 300n, () => {
+      if (++starts > 1) control.abort(new Error("the reader started over"));
+    });
+    const window = await reader.windowFor({ timestamp: NOW + 100n }, control.signal);
+    expect(window.isCompleteFor({ timestamp: NOW + 100n })).toBe(true);
   });
 
   it("reads no more than a minute ahead, and continues from there", async () => {
