@@ -19,7 +19,8 @@ import { createOrderCheck } from "../../../src/opstack/ordering/createOrderCheck
 import { NamespaceReader } from "../../../src/opstack/ordering/namespaceReader.ts";
 import { unpack } from "../../../src/opstack/payload.ts";
 import { GENESIS_HEIGHT, NamespaceId } from "../../../src/protocol/scalars.ts";
-import { restartNode, settled } from "./steps.ts";
+import { until } from "../../support/until.ts";
+import { restartNode } from "./steps.ts";
 import { blocks, type Stage } from "./world.ts";
 
 const CHECK_MS = 5_000;
@@ -32,7 +33,7 @@ export async function orderByCommittee(stage: Stage): Promise<void> {
   // One at a time, so that the chain always has a sequencer.
   for (const set of sequencers) {
     await restartNode(set);
-    await settled(stage);
+    await until(`${set.name} builds`, async () => (await set.node.call("admin_sequencerActive", [])) === true);
   }
   // From now on, checkers sign only blocks that follow the committee's order.
   const { chain, network } = stage;
