@@ -24,7 +24,8 @@ const RESTART_PAUSE_MS = 60_000;
 const COMMAND_TIMEOUT_MS = 60_000;
 /** op-node looks for the next L1 origin only when it starts a block, and its L1 node may be a few blocks behind. */
 const REBUILD_BACKOFF: Backoff = { firstMs: 100, maxMs: 4_000 };
-export const REBUILDS_MAX = 20;
+/** After this many, the interval doubles each time, because each new block is kept until one with its number is confirmed. */
+export const QUICK_REBUILDS = 20;
 const CONTROLLING = "starting or stopping op-node's sequencer";
 
 export interface WatchdogPorts {
@@ -152,19 +153,23 @@ export class Watchdog {
     const { references, clock } = this.#ports;
     if (!this.#hasOffered || !references.isOutdated(parent)) return false;
     const last = this.#rebuilds;
-    return last?.parent !== parent || (last.count < REBUILDS_MAX && clock.monotonicMs() >= last.nextMs);
+    return last?.parent !== parent || clock.monotonicMs() >= last.nextMs;
   }
 
   /** DERIVE-8: op-node chooses the L1 origin when it starts a block, and starts a new one only after a stop. */
   async #rebuild(parent: Hash): Promise<void> {
-    const { opNode, confirmed, metrics, clock, logger, signal } = this.#ports;
+    const { opNode, confirmed, offers, metrics, clock, logger, signal } = this.#ports;
     const count = this.#rebuilds?.parent === parent ? this.#rebuilds.count + 1 : 1;
-    this.#rebuilds = { parent, count, nextMs: clock.monotonicMs() + backoffMs(REBUILD_BACKOFF, count) };
+    const pauseMs = backoffMs(REBUILD_BACKOFF, count) * 2 ** Math.max(0, count - QUICK_REBUILDS);
+    this.#rebuilds = { parent, count, nextMs: clock.monotonicMs() + pauseMs };
     logger.info("op-node has to build its block again, with the next L1 origin", { head: confirmed.head.number });
     metrics.rebuilds.inc();
     await this.#stop();
     this.#resetSilence();
-    if (confirmed.head.hash === parent) await opNode.startSequencer(parent, signal);
+    // The earlier block may have been confirmed meanwhile. The feeder would hold it back for seconds, because it is op-node's own,
+    // but delivers it at once in answer to another offer.
+    const { hash } = confirmed.head;
+    if (hash === parent || offers.isOwn(hash)) await opNode.startSequencer(parent, signal);
   }
 
   /** Whether op-node's next block is long overdue. */

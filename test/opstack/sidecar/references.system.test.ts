@@ -11,7 +11,7 @@ import { References } from "../../../src/opstack/checks/references.ts";
 import { parsePayload, type Payload } from "../../../src/opstack/payload.ts";
 import type { OpNode } from "../../../src/opstack/sidecar/opNode.ts";
 import { Session, type SessionPorts } from "../../../src/opstack/sidecar/session.ts";
-import { REBUILDS_MAX } from "../../../src/opstack/sidecar/watchdog.ts";
+import { QUICK_REBUILDS } from "../../../src/opstack/sidecar/watchdog.ts";
 import { payloadOf } from "../simulation/opNode.ts";
 import { World, type NodeSet } from "../simulation/world.ts";
 
@@ -22,6 +22,9 @@ interface Role {
   readonly builds?: "sequencer" | "references";
   /** How many times op-node builds the fork's block with the old L1 origin, before it sees the next one. */
   readonly staleBuilds?: number;
+  /** Whether the sidecar sees a config update in the next L1 origin, and so has a valid block built again. */
+  readonly looksAhead?: boolean;
+  readonly stopMs?: number;
   readonly ifConfirmed?: NonNullable<Unknown["ifConfirmed"]>;
 }
 
@@ -39,11 +42,12 @@ function childOf(parent: Payload, builder: string, sequenceNumber: bigint): Payl
 const isNewOrigin = ({ fields }: Payload): boolean =>
   attributesIn(fields.executionPayload.transactions[0] ?? "0x")?.sequenceNumber === 0n;
 
-function checkOf(references: References, { ifConfirmed = VALID }: Role): BlockCheck {
+function checkOf(references: References, { ifConfirmed = VALID, looksAhead = false }: Role): BlockCheck {
   return {
     check: (payload) => {
       const own = references.on(payload.parent);
       const isComparable = own.some((reference) => isNewOrigin(reference) === isNewOrigin(payload));
+      if (payload.number === FORK && looksAhead) references.needNextOrigin(payload.parent);
       if (payload.number !== FORK || isComparable) return Promise.resolve(VALID);
       if (own.length > 0 && isNewOrigin(payload)) references.needNextOrigin(payload.parent);
       return Promise.resolve({ ...unknown("it needs a reference block", "reference"), ifConfirmed });
@@ -52,7 +56,7 @@ function checkOf(references: References, { ifConfirmed = VALID }: Role): BlockCh
 }
 
 /** Like op-node, this sequencer builds a block again only after a stop, and cannot stop while it waits for an answer. */
-function sequencerOf(set: NodeSet, { staleBuilds = 0 }: Role, stops: string[]): OpNode {
+function sequencerOf(set: NodeSet, { staleBuilds = 0, stopMs }: Role, stops: string[]): OpNode {
   const { opNode, clock } = set;
   let [isActive, stale] = [false, staleBuilds];
   let block: Payload | undefined;
@@ -82,6 +86,7 @@ function sequencerOf(set: NodeSet, { staleBuilds = 0 }: Role, stops: string[]): 
       await answer;
       stops.push(set.name);
       [isActive, block] = [false, undefined];
+      if (stopMs !== undefined) await sleep(clock, stopMs);
     },
   };
 }
@@ -125,10 +130,24 @@ test.each(["sequencer", "references"] as const)(
   },
 );
 
-test("DERIVE-8: an op-node that never sees the next L1 origin is not restarted for ever", async () => {
-  const { world, stops } = chainOf({ first: { builds: "sequencer" }, late: { builds: "references", staleBuilds: 99 } });
-  await world.run(90);
-  expect(stops).toHaveLength(REBUILDS_MAX);
+test("DERIVE-8: a sequencer goes on at once if its first block is confirmed while it stops", async () => {
+  const { world, stops } = chainOf({
+    first: { builds: "sequencer", staleBuilds: 1, looksAhead: true, stopMs: 600 },
+    checker: { builds: "references", staleBuilds: 1 },
+  });
+  await world.run(Number(FORK) + 2);
+  expect([stops, world.isConsistent]).toEqual([["first"], true]);
+  expect(Math.min(...world.heads)).toBeGreaterThan(Number(FORK));
+});
+
+test("DERIVE-8: an op-node whose L1 node lags for over a minute is restarted ever more rarely, until the chain goes on", async () => {
+  const staleBuilds = QUICK_REBUILDS + 2;
+  const { world, stops } = chainOf({ first: { builds: "sequencer" }, late: { builds: "references", staleBuilds } });
+  await world.run(72);
+  expect(stops.filter((name) => name === "late").length).toBeLessThan(staleBuilds);
+  expect(Math.min(...world.heads)).toBeLessThan(Number(FORK));
+  await world.run(8);
+  expect(Math.min(...world.heads)).toBeGreaterThanOrEqual(Number(FORK));
 });
 
 test("a checker without a reference block says why the chain has stalled", async () => {
