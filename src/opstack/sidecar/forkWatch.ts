@@ -2,7 +2,7 @@ import { PROBE_MS } from "../../base/program/problems.ts";
 import { sleep, type Clock } from "../../base/runtime/clock.ts";
 import type { Logger } from "../../base/runtime/logger.ts";
 import { isAborted } from "../../base/runtime/timeLimit.ts";
-import { activeUnknownForks } from "../checks/rollupConfig.ts";
+import { activeUnknownForks, RollupConfigError } from "../checks/rollupConfig.ts";
 import { forkNotices, type ForkNotice, type Role, type Schedule } from "../checks/schedule.ts";
 
 /** A fork is scheduled weeks ahead, and a warning from back then would be hard to find. */
@@ -49,11 +49,18 @@ export class ForkWatch {
   /** Resolves when op-node reports another schedule than `current`, or when the signal aborts. */
   async untilChanged(current: Schedule, signal: AbortSignal): Promise<void> {
     const { clock, logger } = this.#ports;
+    let warnedMs = -Infinity;
+    const keep = (error: unknown): Schedule => {
+      // The feeder reports an op-node that does not respond.
+      if (!(error instanceof RollupConfigError) || clock.monotonicMs() - warnedMs < REMINDER_MS) return current;
+      warnedMs = clock.monotonicMs();
+      logger.warn(`keeping op-node's previous fork schedule, because ${error.message}. Update Crema.`);
+      return current;
+    };
     for (;;) {
       await sleep(clock, PROBE_MS, signal);
       if (isAborted(signal)) return;
-      // The feeder reports an op-node that does not respond.
-      const schedule = await this.read(signal).catch(() => current);
+      const schedule = await this.read(signal).catch(keep);
       if (isSame(schedule, current)) continue;
       logger.info("op-node has a new rollup config; starting over with it");
       return;

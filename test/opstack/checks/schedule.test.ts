@@ -93,3 +93,19 @@ it("a sidecar notices a fork that op-node learns of in a restart, and repeats it
   await watch.read(signal);
   expect(warnings).toHaveLength(2);
 });
+
+it("a sidecar warns while op-node has a new rollup config that it cannot read", async () => {
+  const scheduler = new Scheduler();
+  const clock = new ProcessClock(scheduler, BEFORE_MS, 0);
+  const { signal } = new AbortController();
+  const warnings: string[] = [];
+  let changes = {};
+  const node = opNode(() => changes);
+  const logger = { ...silentLogger, warn: (message: string) => void warnings.push(message) };
+  const watch = new ForkWatch({ read: () => readSchedule(node), role: "checker", clock, logger });
+  void watch.untilChanged(await watch.read(signal), signal);
+  changes = { block_time: 0.2, next_time: TIME };
+  await scheduler.run(60_000);
+  expect(warnings).toHaveLength(1);
+  expect(warnings[0]).toMatch(/block_time.*Update Crema/);
+});
