@@ -59,10 +59,7 @@ export class VariablesCheck {
     const difference = differenceOf(variables, prediction.variables);
     if (difference === undefined) return VALID;
     if (forks.length === 0) return difference.verdict;
-    // Some rules of a fork apply only once the L1 origin has reached the fork's time.
-    const mayBeNewRule =
-      activeUnknownForks(config, sources.l1.timestamp).length >
-      activeUnknownForks(config, sources.parent.l1Time).length;
+    const mayBeNewRule = isForkBetween(config, sources.parent.l1Time, sources.l1.timestamp);
     const isSuspect = !mayBeNewRule && (prediction.isUnderstood || difference.isFirm);
     const why = `${difference.verdict.reason}, unless the unknown fork ${forks.join(", ")} has changed that`;
     return this.#byReference(candidate, why, isSuspect ? difference.verdict : VALID, signal);
@@ -112,9 +109,12 @@ export class VariablesCheck {
     const expected = variablesOf(reference, attributes.data, events.deposits);
     if ("kind" in expected) return undefined;
     const difference = differenceOf(variables, expected);
-    if (difference !== undefined) return isSameOrigin || difference.isFirm ? difference.verdict : undefined;
-    const upgrades =
-      expected.systemDeposits.length > 0 && forksThatBegin(this.#ports.config, payload.timestamp).length > 0;
+    const { config } = this.#ports;
+    if (difference !== undefined) {
+      const isFirm = difference.isFirm && !isForkBetween(config, attributes.timestamp, sources.l1.timestamp);
+      return isSameOrigin || isFirm ? difference.verdict : undefined;
+    }
+    const upgrades = expected.systemDeposits.length > 0 && forksThatBegin(config, payload.timestamp).length > 0;
     return upgrades && hasOnlyDeposits(reference) && !hasOnlyDeposits(payload) ? ONLY_DEPOSITS : VALID;
   }
 
@@ -137,6 +137,11 @@ export class VariablesCheck {
 }
 
 const ONLY_DEPOSITS = invalid("DERIVE-4", "a block with a fork's upgrade transactions may contain only deposits");
+
+/** Takes the times of two L1 origins. Some rules of a fork apply only once the L1 origin has reached the fork's time. */
+function isForkBetween(config: RollupConfig, one: bigint, other: bigint): boolean {
+  return activeUnknownForks(config, one).length !== activeUnknownForks(config, other).length;
+}
 
 function hasOnlyDeposits({ fields }: Payload): boolean {
   return fields.executionPayload.transactions.every(isDeposit);

@@ -231,6 +231,17 @@ describe("DERIVE-8: two op-nodes with different L1 origins", () => {
     expect([await judge(newer), await judge(older), references.isOutdated(parent)]).toEqual([VALID, VALID, false]);
   });
 
+  it("converge, and halt no reader, if a fork's rule begins with the new origin", async () => {
+    const older = withOldOrigin(JOVIAN + 1);
+    const newer = changed(JOVIAN + 1, (block) => rewrite(block, 4, "ff"));
+    const rollup = { next_time: Number(attributesOf(newer).timestamp) };
+    const { judge, references } = checker({ own: [older], rollup });
+    expect(await judge(newer)).toMatchObject(NEEDS_REFERENCE);
+    expect(references.isOutdated(parse(older).parent)).toBe(true);
+    references.add(parse(chain.payload(JOVIAN + 1)));
+    expect(await judge(newer)).toMatchObject({ kind: "invalid", rule: "DERIVE-1" });
+  });
+
   it("converge at a fork even if the one that is ahead never submits", async () => {
     const [older, newer] = [withOldOrigin(119, 118), chain.payload(119)];
     const rollup = { next_time: Number(timeOf(119)) };
