@@ -32,18 +32,24 @@ export function createBondFilter(chain: Omit<Chain, keyof typeof sidecarBlocks>)
 
   /** Puts a whole copy of each split block directly before its statement. */
   function withCopies(block: CremaBlock, recent: readonly CremaBlock[], consumed: bigint): CremaBlock {
-    const joined = new Map<Hash, Bodies>();
+    // Anyone can repeat a statement, so each part is looked at only once. `taken` counts those in this Crema block.
+    const joined = new Map<Hash, { readonly bodies: Bodies; readonly taken: number }>();
     const transactions = block.transactions.flatMap((transaction, place) => {
       const statement = Statement.decode(transaction.data);
       if (statement === undefined || statement.number <= consumed) return [transaction];
       const hash = statement.blockHash;
-      // Anyone can repeat a statement, but the earlier blocks are searched only once.
-      const earlier = joined.has(hash) ? [] : recent.flatMap((each) => partsIn(each, hash));
-      const parts = [...earlier, ...partsIn(block, hash).filter((each) => each.place < place)];
-      if (parts.length === 0 || !chain.isSigned(statement)) return [transaction];
-      const bodies = joined.get(hash) ?? new Bodies();
-      joined.set(hash, bodies);
-      const copies = parts.flatMap(({ part }) => {
+      const known = joined.get(hash);
+      const own = partsIn(block, hash);
+      const from = known?.taken ?? 0;
+      const isBefore = (index: number): boolean => (own[index]?.place ?? Infinity) < place;
+      const hasEarlier = known === undefined && recent.some((each) => partsIn(each, hash).length > 0);
+      if (!(hasEarlier || isBefore(from)) || !chain.isSigned(statement)) return [transaction];
+      let taken = from;
+      while (isBefore(taken)) taken++;
+      const earlier = hasEarlier ? recent.flatMap((each) => partsIn(each, hash)) : [];
+      const bodies = known?.bodies ?? new Bodies();
+      joined.set(hash, { bodies, taken });
+      const copies = [...earlier, ...own.slice(from, taken)].flatMap(({ part }) => {
         const body = bodies.add(part);
         return body === undefined ? [] : [{ data: encodeCopy({ counter: 0, hash, body }) }];
       });

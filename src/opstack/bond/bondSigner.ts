@@ -17,10 +17,10 @@ import type { NamespaceContent } from "../../sdk/blocks/verifiedBlock.ts";
 import type { Client } from "../../sdk/client.ts";
 import { SdkError } from "../../sdk/errors.ts";
 import { READING_CREMA } from "../../sdk/service/cremaProblems.ts";
-import { begin, type Chain } from "../chain/confirmedChain.ts";
+import { begin, type Chain, type ConfirmedChain } from "../chain/confirmedChain.ts";
 import * as Entry from "../chain/entry.ts";
 import { Bodies } from "../chain/parts.ts";
-import { startHeight, readChain, type Start } from "../chain/readChain.ts";
+import { startHeight, readChain, type ReadStep, type Start } from "../chain/readChain.ts";
 import { hash } from "../payload.ts";
 import { Backlog, windowOf, type Refusal, type Waiting } from "./backlog.ts";
 import { encodeCopies, payloadIn } from "./blockData.ts";
@@ -104,6 +104,16 @@ const l1Block = z.object({ hash }).nullable();
 const l2Block = z.object({ number: quantity64, hash, timestamp: quantity64 });
 
 /**
+ * BOND-3: if the chain continues from a block above its head, the namespace does not show whether the head is an ancestor of that
+ * block. A signature for a block that is not would forfeit the bond, so the head counts as abandoned.
+ */
+function abandoningOnJump(step: ReadStep, { hasBegun, settings, head }: ConfirmedChain): ReadStep {
+  const { outcome, state } = step;
+  if (outcome?.kind !== "settings" || !hasBegun || settings === undefined) return step;
+  return state.head.number > head.number ? { ...step, outcome: { ...outcome, abandoned: head } } : step;
+}
+
+/**
  * Signs and submits a statement for each confirmed block, in order. It reads the confirmed chain itself, so no sidecar can make
  * it sign anything else.
  */
@@ -181,7 +191,10 @@ export class BondSigner {
     const watched: Pick<Client, "follow"> = {
       follow: (namespace, options) => this.#watched(client.follow(namespace, options)),
     };
-    for await (const step of readChain(watched, chain, start, signal)) {
+    let previous = start.state;
+    for await (const read of readChain(watched, chain, start, signal)) {
+      const step = abandoningOnJump(read, previous);
+      previous = step.state;
       this.#problems.worked(READING_CREMA);
       const { outcome } = step;
       if (outcome?.kind === "settings" && outcome.abandoned !== undefined) {

@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, it } from "vitest";
+import { afterEach, describe, expect, it, vi } from "vitest";
 
 import type { Rpc } from "../../../src/base/http/rpcClient.ts";
 import { systemClock } from "../../../src/base/runtime/clock.ts";
@@ -9,6 +9,7 @@ import { BondSigner, COPIES_MAX, DATA_AGE_MAX, KeyInUseError } from "../../../sr
 import { createSigningRecord, openSigningRecord, type SigningRecord } from "../../../src/opstack/bond/signingRecord.ts";
 import type { BlockId } from "../../../src/opstack/chain/entry.ts";
 import { decode as decodeEntry } from "../../../src/opstack/chain/entry.ts";
+import { Bodies } from "../../../src/opstack/chain/parts.ts";
 import type { Payload } from "../../../src/opstack/payload.ts";
 import * as Statement from "../../../src/protocol/rollup/Statement.ts";
 import * as WithSequencer from "../../../src/protocol/rollup/withSequencer.ts";
@@ -304,6 +305,17 @@ describe("BOND-3: when confirmed blocks are abandoned", () => {
     await world.start();
     await world.expectSigned(others.slice(3));
   });
+
+  it("they are not signed if the chain returns with a longer branch", async () => {
+    world = await new World().prepare();
+    world.confirm(chain(genesis, 1));
+    const others = chain(genesis, 4, { salt: 9 });
+    const back = settings(2, others[2]);
+    world.crema.append(back.entry);
+    world.confirm(others.slice(3), back);
+    await world.start();
+    await world.expectSigned(others.slice(3));
+  });
 });
 
 describe("BOND-4: another signer", () => {
@@ -380,6 +392,17 @@ describe("BOND-5, BOND-6: blocks in entry format 2", () => {
     }
     await world.expectSigned([small, large]);
     expect([world.accepted(), world.copies]).toEqual([[2n, 3n], 0]);
+  });
+
+  it("cost the filter no more if a stranger repeats their statement", async () => {
+    world = await new World().prepare();
+    const signed = { number: large.number, blockHash: large.hash };
+    const signature = sign(SEQUENCER.secret, Statement.digest(signed, DOMAIN));
+    const damaged = parts.map((part) => part.with(-1, (part.at(-1) ?? 0) ^ 1));
+    world.crema.append(...damaged, ...[0, 1, 2].map((counter) => Statement.encode({ ...signed, signature, counter })));
+    const add = vi.spyOn(Bodies.prototype, "add");
+    expect([world.accepted(), add.mock.calls.length]).toEqual([[], damaged.length]);
+    add.mockRestore();
   });
 
   it("are copied in parts if their statement is late", async () => {
