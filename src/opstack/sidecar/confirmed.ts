@@ -8,6 +8,14 @@ import type { ReadStep } from "../chain/readChain.ts";
 /** Maximum number of confirmed block hashes to keep. op-node may offer the same block again for a while. */
 export const HASHES_MAX = 4_096;
 
+/**
+ * CHAIN-5: whether this step has applied a `continueFrom`. `before` is the head before the step. Comparing the objects is not
+ * enough, because a reader that reconnects makes a new one for the same block.
+ */
+export function isContinuation({ state, outcome }: Pick<ReadStep, "state" | "outcome">, before: BlockId): boolean {
+  return outcome?.kind === "settings" && outcome.inForce.settings.continueFrom !== undefined && state.head !== before;
+}
+
 /** The confirmed chain, as far as this sidecar has read it. */
 export class Confirmed {
   readonly #changed = new Notifier();
@@ -34,7 +42,7 @@ export class Confirmed {
       this.#hasNewSettings = false;
     } else if (outcome?.kind === "settings") {
       this.#hasNewSettings = state.hasBegun;
-      if (state.head !== this.#state.head) this.#continue(state.head);
+      if (isContinuation({ state, outcome }, this.head)) this.#continue(state.head);
     }
     const isNews = state !== this.#state || (isNewest && !this.#isCaughtUp);
     this.#state = state;
@@ -57,9 +65,9 @@ export class Confirmed {
     return this.#abandoned.has(hash);
   }
 
-  /** Whether two blocks were confirmed after this time. */
-  hasMovedSince(timeMs: number): boolean {
-    return this.#confirmedMs[0] > timeMs;
+  /** When the block before the newest was confirmed, or 0. The checkers have signed another block since then. */
+  get movedMs(): number {
+    return this.#confirmedMs[0];
   }
 
   /** When the owner last named a block to continue from, or 0 if this reader has not seen that. */

@@ -13,7 +13,7 @@ import type { BlockId } from "../chain/entry.ts";
 import { readChain, type ReadStep, type Start } from "../chain/readChain.ts";
 import { unpack } from "../payload.ts";
 import type { Checker } from "./checker.ts";
-import type { Confirmed } from "./confirmed.ts";
+import { isContinuation, type Confirmed } from "./confirmed.ts";
 import { DEPARTURE_MARGIN_MS, type Departure } from "./departure.ts";
 import type { Feeder } from "./feeder.ts";
 import { forkDifference } from "./forks.ts";
@@ -118,7 +118,7 @@ export class Reader {
     if (departure.sinceMs !== undefined) departure.endIfBefore(lastOnCremaMs(step, head));
     confirmed.take(step);
     metrics.isChecker.set(checker.seat() === undefined ? 0 : 1);
-    if (outcome?.kind === "settings" && state.head !== head) {
+    if (outcome?.kind === "settings" && isContinuation(step, head)) {
       feeder.continueFrom(state.head);
       halt.endIfOlderThan(outcome.inForce.settings.serial);
     }
@@ -154,8 +154,9 @@ export class Reader {
 }
 
 /** LEAVE-2: a time at which this step shows the chain to have been on Crema, or 0. `before` is the head before the step. */
-function lastOnCremaMs({ state, outcome, header }: ReadStep, before: BlockId): number {
-  if (outcome?.kind === "settings" && state.head !== before) return Number(header.timestamp);
+function lastOnCremaMs(step: ReadStep, before: BlockId): number {
+  const { outcome, header } = step;
+  if (isContinuation(step, before)) return Number(header.timestamp);
   if (outcome?.kind !== "block") return 0;
   return Number(unpack(outcome.entry.body)?.timestamp ?? 0n) * 1_000 - DEPARTURE_MARGIN_MS;
 }

@@ -59,10 +59,10 @@ export class RollCall {
   }
 
   /** LEAVE-3: the reason not to sign this valid block yet. It costs nothing while the chain is moving. */
-  async objection({ timestamp }: Payload): Promise<string | undefined> {
+  async objection({ timestamp }: Pick<Payload, "timestamp">): Promise<string | undefined> {
     const { confirmed, answers, clock } = this.#ports;
     const { head } = confirmed;
-    const isMoving = confirmed.hasMovedSince(Math.max(answers.startedMs, clock.wallMs() - REST_MS));
+    const isMoving = confirmed.movedMs > Math.max(answers.startedMs, clock.wallMs() - REST_MS);
     if (!isMoving && this.#cleared !== head) {
       const askedMs = clock.monotonicMs();
       if (this.#last?.head !== head || askedMs - this.#last.askedMs > REPEAT_MS) {
@@ -109,9 +109,11 @@ export class RollCall {
     const absent = all.filter(({ standing }) => standing === undefined || standing?.head === null);
     if (absent.length === 0 || this.#cleared !== undefined || confirmed.hasNewSettings) return undefined;
     const nowMs = clock.wallMs();
+    // A chain that is catching up confirms blocks long after they were due.
+    const stoppedMs = Math.max(dueMs, confirmed.movedMs);
     // Whoever leaves Crema without `leave` stops all sidecars first.
-    const hasWitness = all.some(({ standing }) => nowMs - (standing?.runningMs ?? 0) < dueMs - PAUSE_MS_MIN);
-    const pausedMs = answers.startedMs - dueMs;
+    const hasWitness = all.some(({ standing }) => nowMs - (standing?.runningMs ?? 0) < stoppedMs - PAUSE_MS_MIN);
+    const pausedMs = answers.startedMs - stoppedMs;
     const leftMs = answers.startedMs + Math.min(pausedMs, ABSENCE_MS_MAX) - nowMs;
     if (hasWitness || pausedMs < PAUSE_MS_MIN || leftMs <= 0) return undefined;
     const names = absent.map(({ name }) => name).join(", ");
