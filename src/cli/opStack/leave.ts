@@ -32,6 +32,9 @@ const SIDECAR_TIMEOUT_MS = 10_000;
 const DELIVERY_MS = 30_000;
 const POLL_MS = 250;
 
+const ONLY_RECORDS =
+  "a sidecar returns by itself if the others go on confirming blocks. While Crema is running, tell all checkers in one command, or pass --owner-key";
+
 const answer = z.object({ notRecorded: z.string().nullable() });
 
 /** `crema op-sidecar leave`: suspends the chain in its settings (LEAVE-1), and in each sidecar's own record (LEAVE-2). */
@@ -39,8 +42,8 @@ export async function leave(options: Options): Promise<void> {
   const { sidecar: sidecars = [], ownerKey, out } = options;
   if (out !== undefined) {
     if (sidecars.length > 0) throw new ConfigError(["--sidecar takes effect at once, so it cannot go with --out"]);
-    const { chain, client } = await open(options);
-    const found = await survey(client, chain, BigInt(systemClock.wallMs()), new AbortController().signal);
+    const { chain, client, surveyMs } = await open(options);
+    const found = await survey(client, chain, BigInt(surveyMs), new AbortController().signal);
     await publish(draftOf(chain, found), options);
     return;
   }
@@ -64,6 +67,7 @@ export async function leave(options: Options): Promise<void> {
   for (const warning of [...failures, ...(typeof outcome === "string" ? [outcome] : [])]) {
     printNotice(`warning: ${warning}`);
   }
+  if (found === undefined) printNotice(`warning: ${ONLY_RECORDS}`);
   const head = found?.head;
   if (head !== undefined && options.opNode !== undefined) await untilDelivered(options.opNode, head);
   const text =
@@ -77,11 +81,14 @@ export async function leave(options: Options): Promise<void> {
 
 async function open(options: Options) {
   const { opNode, chainId } = options;
-  const namespace = chainId ?? (opNode === undefined ? undefined : (await queryOpNode(opNode)).namespace);
+  const node = opNode === undefined || chainId !== undefined ? undefined : await queryOpNode(opNode);
+  const namespace = chainId ?? node?.namespace;
   if (namespace === undefined) throw new ConfigError(["pass --op-node or --chain-id"]);
   const owner = await ownerOf(options);
   const { client, genesis } = await openNetwork(options);
-  return { client, chain: { genesis, namespace: NamespaceId(namespace), owner } };
+  // If the chain stopped long ago, a search backwards from now could outlast the time limit.
+  const surveyMs = node === undefined ? Math.floor(systemClock.wallMs()) : 1_000 * Number(node.heads.unsafe.timestamp);
+  return { client, chain: { genesis, namespace: NamespaceId(namespace), owner }, surveyMs };
 }
 
 function draftOf(chain: Draft.Draft["chain"], found: Survey): Draft.Draft {
@@ -104,16 +111,16 @@ async function tell(url: string): Promise<string | undefined> {
 
 /** Resolves to the reason if Crema does not take the settings. */
 async function suspend(
-  { client, chain }: Awaited<ReturnType<typeof open>>,
+  { client, chain, surveyMs }: Awaited<ReturnType<typeof open>>,
   seed: Uint8Array,
 ): Promise<Survey | string> {
   const clock = systemClock;
   const error = (): Error => new Error(`Crema did not confirm them in ${String(CREMA_TIMEOUT_MS / 1_000)} s`);
   try {
     return await withTimeout({ clock, ms: CREMA_TIMEOUT_MS, error }, async (signal) => {
-      const found = await survey(client, chain, BigInt(clock.wallMs()), signal);
+      const found = await survey(client, chain, BigInt(surveyMs), signal);
       if (found.settings !== undefined && isSuspended(found.settings.settings)) return found;
-      return submitDraft({ client, nowMs: () => clock.wallMs(), signal }, Draft.sign(draftOf(chain, found), seed));
+      return submitDraft({ client, nowMs: () => surveyMs, signal }, Draft.sign(draftOf(chain, found), seed));
     });
   } catch (failure) {
     if (failure instanceof SetupError || failure instanceof ConfigError) throw failure;

@@ -18,7 +18,7 @@ import type { Settings } from "./settings.ts";
 /** Only the newest blocks are kept. */
 export const BLOCKS_MAX = 200_000;
 /** Successive lookback windows in which to search for the settings. */
-const LEADS_MS = [LEAD_MS, 24 * 60 * 60_000];
+const LEADS_MS = [LEAD_MS, 2 * 60 * 60_000, 24 * 60 * 60_000];
 
 /** A chain's state according to its namespace. */
 export interface Survey {
@@ -48,7 +48,9 @@ export async function survey(
     const height = await client.heightAt(timeMs - BigInt(leadMs), { signal });
     if (height <= extent.first) break;
     const found = await read(client, chain, height, signal);
-    if (found.settings !== undefined && found.head !== undefined) return found;
+    // Sidecars repeat the settings, so their `continueFrom` may be far below the head of a chain that has stood still.
+    const isSure = found.blocks.size > 0 || leadMs === LEADS_MS.at(-1);
+    if (found.settings !== undefined && found.head !== undefined && isSure) return found;
   }
   return read(client, chain, extent.first, signal);
 }

@@ -60,6 +60,11 @@ describe("a survey of a namespace", () => {
     expect(found.blocks.size).toBe(61);
   });
 
+  it("does not take the block in repeated settings for the head of a chain that has stood still", async () => {
+    const repetitions = Array.from({ length: 30 }, (_, index) => settingsEntry(first, index + 1));
+    expect((await ask([settingsEntry(first), ...blocks, ...repetitions], 90)).head).toEqual(blockId(60n));
+  });
+
   it("is not misled by a first block that had lost, or that someone replayed", async () => {
     const lost = blockEntry(blockId(49n), blockId(50n, "lost"), keys, { settings });
     for (const misleading of [lost, ...blocks.slice(9, 10)]) {
