@@ -52,6 +52,18 @@ interface Job {
   isDelivered: boolean;
 }
 
+/** op-node's attempts to get a block on one parent. */
+interface Attempts {
+  readonly parent: Hash;
+  /** How many blocks in a row, up to the parent, had only deposits because they were overdue. */
+  readonly givenUp: number;
+  count: number;
+  /** The last block of deposits that was offered instead of the full one. */
+  fallback: Hash | undefined;
+}
+
+/** ORDER-7: after this many, deposits are offered first. One may be an accident, at the end of an outage. */
+const GIVEN_UP_MAX = 2;
 /** Maximum number of cached build jobs, the same as in op-geth. */
 export const JOBS_MAX = 10;
 const UNKNOWN_PAYLOAD = -38_001;
@@ -68,8 +80,7 @@ export class BlockBuilder {
   #head: Hash | undefined;
   /** What the execution client refused in the last block. */
   #suspects: ReadonlySet<Hash> = new Set();
-  /** How often op-node has fetched a block with this parent. */
-  #fetches: { readonly parent: Hash; readonly count: number } | undefined;
+  #attempts: Attempts | undefined;
 
   constructor(ports: BlockBuilderPorts) {
     this.#ports = ports;
@@ -119,12 +130,15 @@ export class BlockBuilder {
       return engine.call(call.method, [own, ...call.params.slice(1)], { signal });
     }
     const trials = this.#trialsFor(job, call.method);
-    const count = this.#fetches?.parent === job.parent ? this.#fetches.count + 1 : 1;
-    this.#fetches = { parent: job.parent, count };
+    const attempts = this.#attemptsOn(job.parent);
+    // A full block that fails takes longer than a block time, so trying each one first would leave the chain ever further behind.
+    const isFallbackNext = ++attempts.count % 2 === (attempts.givenUp < GIVEN_UP_MAX ? 0 : 1);
     const window = await reader.windowFor(job.attributes, signal);
-    if (isOverdue(job.attributes, window.readToMs) && count % 2 === 0) {
+    if (isOverdue(job.attributes, window.readToMs) && isFallbackNext) {
       logger.error("the block is a minute overdue; offering one with only its deposits", { parent: job.parent });
-      return (await trials.block([], signal)).envelope;
+      const fallback = await trials.block([], signal);
+      attempts.fallback = fallback.hash;
+      return fallback.envelope;
     }
     // The work outlives this call, so that a slow block is ready when op-node asks again.
     job.built ??= this.#buildInTime(trials, window).catch((error: unknown) => {
@@ -135,6 +149,14 @@ export class BlockBuilder {
     if (payload === undefined) throw signal.reason;
     job.isDelivered = true;
     return payload.envelope;
+  }
+
+  #attemptsOn(parent: Hash): Attempts {
+    const last = this.#attempts;
+    if (last?.parent === parent) return last;
+    const givenUp = last?.fallback === parent ? last.givenUp + 1 : 0;
+    this.#attempts = { parent, givenUp, count: 0, fallback: undefined };
+    return this.#attempts;
   }
 
   /** op-node's own attributes, which may have fields of a fork that a checker does not know. */

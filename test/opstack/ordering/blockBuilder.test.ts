@@ -95,6 +95,25 @@ describe.each(CLIENTS)("the block builder in front of %s", (_name, open) => {
     expect(set.client.head).toBe(next.headBlockHash);
   });
 
+  it("ORDER-7: offers deposits first once two overdue blocks in a row were confirmed without their transactions", async () => {
+    const [set, all] = [open(), [candidate(alice, 0)]];
+    set.add(...all);
+    set.stall();
+    let minBaseFee = 0;
+    const confirmAttempt = async (last: number): Promise<readonly number[]> => {
+      const [id, lengths] = [await set.begin({ minBaseFee: minBaseFee++ }), new Array<number>()];
+      while (lengths.length < last) {
+        const block = await set.fetch(id);
+        lengths.push(placesIn(block, all).length);
+        set.head = block.hash;
+      }
+      return lengths;
+    };
+    const offers = [];
+    for (const last of [2, 1, 2, 2, 1, 2, 1]) offers.push(await confirmAttempt(last));
+    expect(offers).toEqual([[1, 0], [1], [1, 0], [1, 0], [0], [0, 1], [1]]);
+  });
+
   it("finds the end of a full block with a few trials", async () => {
     const set = open();
     const all = Array.from({ length: 300 }, (_, nonce) => candidate(alice, nonce, { gasLimit: 200_000n }));

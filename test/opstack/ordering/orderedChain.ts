@@ -36,6 +36,8 @@ export class OrderedSet {
   readonly client: ClientDouble;
   readonly window = new NamespaceWindow(0n);
   builder: BlockBuilder;
+  /** The block on which op-node builds. */
+  head = PARENT;
   readonly #reader = { windowFor: () => Promise.resolve(this.window) };
 
   constructor(client: ClientDouble) {
@@ -68,7 +70,8 @@ export class OrderedSet {
 
   async begin(changes?: object): Promise<string> {
     const method = `engine_forkchoiceUpdatedV${String(this.client.versions.forkchoiceUpdated)}`;
-    const started = await this.builder.begin({ method, params: [STATE, wanted(changes)] }, signal);
+    const state = { ...STATE, headBlockHash: this.head };
+    const started = await this.builder.begin({ method, params: [state, wanted(changes)] }, signal);
     return z.object({ payloadId: z.string() }).parse(started).payloadId;
   }
 
