@@ -83,9 +83,15 @@ export function undisputed(candidates: readonly Candidate[], accounts: Accounts,
   return candidates.filter((candidate) => isOrdinary(candidate, terms) && ranks.get(candidate.sender) === RANK_MAX);
 }
 
-function isOrdinary({ callBytes, gasLimit, bytes }: Candidate, terms: Terms): boolean {
-  const { gasMin, gasPerByte, gasMax, blockGasPerByte } = ORDINARY;
-  if (callBytes === undefined || BigInt(lengthOf(bytes)) * blockGasPerByte > terms.gasLimit) return false;
+/** ORDER-5: whether a candidate's length alone might keep it out of a block that is less than half full. */
+export function isLong({ bytes }: Candidate, terms: Terms): boolean {
+  return BigInt(lengthOf(bytes)) * ORDINARY.blockGasPerByte > terms.gasLimit;
+}
+
+function isOrdinary(candidate: Candidate, terms: Terms): boolean {
+  const { callBytes, gasLimit } = candidate;
+  const { gasMin, gasPerByte, gasMax } = ORDINARY;
+  if (callBytes === undefined || isLong(candidate, terms)) return false;
   return gasLimit >= gasMin + gasPerByte * BigInt(callBytes) && gasLimit <= gasMax;
 }
 

@@ -8,11 +8,13 @@ import {
   type Accounts,
   type Candidate,
 } from "./order.ts";
-import { inOrderOfLots, ordinaryByRank } from "./rationing.ts";
+import { inOrderOfLots, isLong, ordinaryByRank } from "./rationing.ts";
 import { fullnessOf, type Terms, type Usage } from "./terms.ts";
 
 /** ORDER-5: what the refusals of one round may cost. */
 export const ROUND_BUDGET = 16;
+/** ORDER-5: op-geth executes a transaction, and all that follow it, before its DA footprint turns out too large. Nobody pays for that. */
+const LONG_REFUSAL_COST = ROUND_BUDGET / 2;
 /** ORDER-5: after this many refusals, a sender has to wait for the next block. */
 export const SENDER_REFUSALS_MAX = 2;
 
@@ -84,7 +86,8 @@ class Draft {
       if (2n * fullnessOf(usage) > gasLimit) return "full";
       this.#refuse(next);
       // Finding a refusal means executing the block again, so it costs more in a fuller block.
-      spent += 1 + Number((BigInt(ROUND_BUDGET) * usage.gasUsed) / gasLimit);
+      spent += Number((BigInt(ROUND_BUDGET) * usage.gasUsed) / gasLimit);
+      spent += isLong(next, this.#terms) ? LONG_REFUSAL_COST : 1;
     }
     return "spent";
   }

@@ -141,6 +141,11 @@ describe("ORDER-5: junk neither takes unbounded work nor starves other transacti
     for (const { client } of sets) expect(client.count("engine_forkchoiceUpdated")).toBeLessThan(20 * ROUND_BUDGET);
   });
 
+  it("spends the budget on two transactions that no block can hold, because op-geth executes them for free", async () => {
+    const junk = flood(2, { length: 100_001, gasLimit: 16_000_000n });
+    expect(await agreed([...junk, candidate(alice, 0, rare), candidate(bob, 0)])).toEqual([3, 2]);
+  });
+
   it("does not let delegated accounts, which others can drain, go before the rest", async () => {
     const [drained, drain] = [flood(3 * ROUND_BUDGET, {}), candidate(bob, 0)];
     const places = await agreed([drain, ...drained, candidate(alice, 0)], (set) => {
