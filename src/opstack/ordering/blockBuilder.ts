@@ -19,7 +19,7 @@ import { candidatesIn, choiceFrom } from "./pending.ts";
 import { longestPrefix } from "./search.ts";
 import { select, type Choice, type Selection } from "./selection.ts";
 import { termsOf } from "./terms.ts";
-import { NO_BLOCK, startedSchema, Trials, type TrialPorts } from "./trials.ts";
+import { NO_BLOCK, startedSchema, Trials, UNKNOWN_PAYLOAD, type TrialPorts } from "./trials.ts";
 
 export interface BlockBuilderPorts {
   /** The execution client's authenticated port. */
@@ -66,7 +66,6 @@ interface Attempts {
 const GIVEN_UP_MAX = 2;
 /** Maximum number of cached build jobs, the same as in op-geth. */
 export const JOBS_MAX = 10;
-const UNKNOWN_PAYLOAD = -38_001;
 
 /** Makes the execution client build blocks from the transactions in the namespace instead of its own pool. */
 export class BlockBuilder {

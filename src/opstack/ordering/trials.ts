@@ -12,6 +12,7 @@ import { fullnessOf, usageOf, type Usage } from "./terms.ts";
 export const BUILD_TIMEOUT_MS = 8_000;
 /** More than the trials of one block, given ORDER-5's budgets. */
 const OUTCOMES_MAX = 1_024;
+export const UNKNOWN_PAYLOAD = -38_001;
 export const INVALID_ATTRIBUTES = -38_003;
 
 /** As the safe or finalized block, this leaves the client's own unchanged. */
@@ -118,8 +119,11 @@ export class Trials {
     } catch (error) {
       if (!(error instanceof RpcRefusedError) || !Object.values(this.#recipe.methods).includes(error.method))
         throw error;
+      if (error.code === INVALID_ATTRIBUTES) return undefined;
+      // No client refuses a transaction in this way yet, so it has probably broken down since it built the deposits.
+      if (error.code !== UNKNOWN_PAYLOAD) await this.#build([], signal);
       // Any other error may be a fluke: a payload is also unknown if it was evicted, or if another process has just fetched it.
-      return error.code === INVALID_ATTRIBUTES || isRepeat ? undefined : this.#attempt(list, signal, true);
+      return isRepeat ? undefined : this.#attempt(list, signal, true);
     }
   }
 

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 
-import type { RpcClient } from "../../../src/base/http/rpcClient.ts";
+import { RpcRefusedError, type RpcClient } from "../../../src/base/http/rpcClient.ts";
 import { BLOCK_BYTES_MAX, costOf, type Candidate } from "../../../src/opstack/ordering/order.ts";
 import { ROUND_BUDGET, SENDER_REFUSALS_MAX } from "../../../src/opstack/ordering/selection.ts";
 import { campaignSize } from "../../support/campaignSize.ts";
@@ -203,6 +203,20 @@ describe.each(CLIENTS)("a checker beside %s", (_name, open) => {
     const head = `0x${"99".repeat(32)}`;
     set.client.head = head;
     expect([(await set.check(block)).kind, set.client.head]).toEqual(["unknown", head]);
+  });
+
+  it("does not sign a block that omits a transaction because its client breaks down during the check", async () => {
+    const set = openWith(due);
+    const censored = await set.forge(due.slice(0, 1));
+    const call = set.client.call.bind(set.client);
+    let isBroken = false;
+    set.client.call = (method, params) => {
+      isBroken ||= JSON.stringify(params).includes(due[1]!.bytes);
+      return isBroken && method.startsWith("engine_")
+        ? Promise.reject(new RpcRefusedError(method, -32_603, "refused", undefined))
+        : call(method, params);
+    };
+    expect(await set.check(censored)).toMatchObject({ kind: "unknown" });
   });
 
   it("allows only deposits in a fork's first block, and beyond the sequencer drift", async () => {
