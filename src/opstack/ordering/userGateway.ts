@@ -9,7 +9,7 @@ import type { Clock } from "../../base/runtime/clock.ts";
 import type { Logger } from "../../base/runtime/logger.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
 import type { Client } from "../../sdk/client.ts";
-import { SdkError } from "../../sdk/errors.ts";
+import { hasCode, SdkError } from "../../sdk/errors.ts";
 import type { Queued } from "../../sdk/transactions/submit.ts";
 import { hex } from "../payload.ts";
 import { isPublic } from "../proxy/publicMethods.ts";
@@ -172,13 +172,19 @@ export class UserGateway {
         const bytes = await callFor(geth, hex.nullable(), "eth_getRawTransactionByHash", [hash], { signal });
         // The pool has just dropped it. op-geth then returns no bytes, and op-reth returns null.
         if (bytes === null || bytes === "0x") continue;
-        // If Crema refuses this one, say for its size, it must not hold up the others next time.
+        // If Crema refuses this one, it must not hold up the others next time.
         this.#waiting.delete(hash);
         this.#waiting.set(hash, taken);
         // All gateways produce the same bytes, so Crema deduplicates their copies.
-        await client.enqueue(this.#namespace, repeated(fromHex(bytes), period), { signal });
+        try {
+          await client.enqueue(this.#namespace, repeated(fromHex(bytes), period), { signal });
+          logger.debug("resubmitted a pending transaction", { transaction: hash });
+        } catch (error) {
+          // Anybody can send many that only just fit without the counter, and each would cost the others a poll.
+          if (!hasCode(error, ["transaction-too-large", "request-too-large"])) throw error;
+          logger.warn("a pending transaction is too large to be resubmitted", { transaction: hash });
+        }
         this.#waiting.set(hash, { atMs: taken.atMs, period });
-        logger.debug("resubmitted a pending transaction", { transaction: hash });
       }
     }
   }

@@ -8,7 +8,7 @@ import { silentLogger } from "../../../src/base/runtime/logger.ts";
 import { PENDING_POLL_MS, UserGateway } from "../../../src/opstack/ordering/userGateway.ts";
 import { readUserTransaction } from "../../../src/opstack/ordering/userTransaction.ts";
 import type { Client } from "../../../src/sdk/client.ts";
-import { EndpointsError } from "../../../src/sdk/errors.ts";
+import { EndpointsError, ProblemError } from "../../../src/sdk/errors.ts";
 import { CHAIN_ID, GWEI, signed, wallet } from "./candidates.ts";
 
 const signal = new AbortController().signal;
@@ -52,7 +52,11 @@ const geth: RpcClient = {
 };
 const client: Pick<Client, "enqueue" | "waitForFinality"> = {
   enqueue: (id, data) => {
-    if (world.isCremaDown || data.length > world.bytesMax) return Promise.reject(new EndpointsError([]));
+    if (world.isCremaDown) return Promise.reject(new EndpointsError([]));
+    if (data.length > world.bytesMax) {
+      const problem = { type: "", title: "", status: 413, code: "transaction-too-large", detail: "", values: {} };
+      return Promise.reject(new ProblemError("http://node", problem, {}, undefined));
+    }
     const repeated = namespace.includes(toHex(data));
     if (!repeated) namespace.push(toHex(data));
     return Promise.resolve({ namespace: id, hash: keccakHash(data), repeated });
@@ -134,12 +138,12 @@ describe("the user gateway", () => {
     expect(namespace).toHaveLength(4);
   });
 
-  it("resubmits the others if one transaction is too large to be repeated", async () => {
+  it("resubmits the others at once if one transaction is too large to be repeated", async () => {
     const [gateway, large] = [open(), await signed({ nonce: 8, data: "0x0102030405060708" })];
     world.bytesMax = fromHex(large).length;
     for (const raw of [large, await signed({ nonce: 9 })]) await send(gateway, raw);
     world.nowMs = 50_000;
-    for (let poll = 0; poll < 2; poll++) await expect(gateway.repeatWaiting(signal)).rejects.toThrow();
+    await gateway.repeatWaiting(signal);
     expect(namespace).toHaveLength(3);
   });
 
