@@ -21,6 +21,8 @@ import { distance } from "./turn.ts";
 
 /** Maximum number of blocks tracked as op-node's own. */
 const OFFERED_MAX = 256;
+/** During an outage, op-node builds one block after another on the same parent. Only this many are pursued at once. */
+export const OPEN_MAX = 8;
 const RETRY_MS = 100;
 /** How long to retry a block that other checkers reject before dropping it, so that op-node can build a new one. */
 const REFUSED_MS = 2_000;
@@ -46,6 +48,14 @@ interface Times {
   firstAskedMs: number | undefined;
 }
 
+/** The result for a block that made room for a newer one. op-node has stopped waiting for it. */
+export const SUPERSEDED: OfferResult = { kind: "refused", reason: "op-node has built newer blocks" };
+
+interface Open {
+  readonly result: Promise<OfferResult>;
+  readonly control: AbortController;
+}
+
 export interface OffersPorts extends SubmitterPorts {
   readonly confirmed: Confirmed;
   readonly judge: SigningJudge;
@@ -61,7 +71,7 @@ export interface OffersPorts extends SubmitterPorts {
 /** Gets the blocks of this sidecar's op-node confirmed, unless another sequencer's block is confirmed first. */
 export class Offers {
   readonly #ports: OffersPorts;
-  readonly #open = new Map<Hash, Promise<OfferResult>>();
+  readonly #open = new Map<Hash, Open>();
   readonly #offered = new Set<Hash>();
   readonly #submitter: Submitter;
   /** Whether a block with several parts is on its way. */
@@ -88,22 +98,28 @@ export class Offers {
   offer(payload: Payload): Promise<OfferResult> {
     const { hash } = payload;
     const known = this.#open.get(hash);
-    if (known !== undefined) return known;
+    if (known !== undefined) return known.result;
     this.#offered.add(hash);
     keepNewest(this.#offered, OFFERED_MAX);
-    const offerResult = this.#pursue(payload).finally(() => this.#open.delete(hash));
-    this.#open.set(hash, offerResult);
-    return offerResult;
+    // The oldest block stays, because some of its parts may be final already (PART-5).
+    const [, second] = this.#open.values();
+    if (this.#open.size >= OPEN_MAX) second?.control.abort();
+    const control = new AbortController();
+    const result = this.#pursue(payload, control.signal).finally(() => this.#open.delete(hash));
+    this.#open.set(hash, { result, control });
+    return result;
   }
 
-  async #pursue(payload: Payload): Promise<OfferResult> {
-    const { confirmed, clock, signal } = this.#ports;
+  async #pursue(payload: Payload, superseded: AbortSignal): Promise<OfferResult> {
+    const { confirmed, clock } = this.#ports;
+    const signal = AbortSignal.any([this.#ports.signal, superseded]);
     await confirmed.until(() => confirmed.isCaughtUp, signal);
     const times: Times = { offeredMs: clock.wallMs(), firstAskedMs: undefined };
     const limit = timeLimit(clock, AHEAD_MS, signal);
     await confirmed.until(() => confirmed.head.number + 1n >= payload.number, limit.signal);
     limit.end();
     for (;;) {
+      if (isAborted(superseded)) return SUPERSEDED;
       if (isAborted(signal)) return { kind: "refused", reason: "the sidecar is stopping" };
       const offerResult = this.#resultOf(payload);
       if (offerResult !== undefined) return offerResult;

@@ -24,7 +24,7 @@ import type { Halt } from "./halt.ts";
 import { Judge } from "./judge.ts";
 import type { Metrics } from "./metrics.ts";
 import { Obstacles } from "./obstacles.ts";
-import { Offers, type OfferResult } from "./offers.ts";
+import { Offers, SUPERSEDED, type OfferResult } from "./offers.ts";
 import type { OpNode, SyncStatus } from "./opNode.ts";
 import type { PeerAnswers } from "./peerAnswers.ts";
 import type { Peers } from "./peers.ts";
@@ -201,7 +201,7 @@ export class Session {
     this.#ports.flashblocks?.seal(payload);
     const offerResult = await this.#watchdog.unlessStopping(this.offers.offer(payload));
     if (offerResult === undefined) return RESTARTING;
-    if (offerResult.kind === "refused") {
+    if (offerResult.kind === "refused" && offerResult !== SUPERSEDED) {
       this.obstacles.notConfirmed(offerResult.reason);
       // If this sidecar cannot get any block confirmed, op-node need not build another one.
       if (this.checker.seat() !== undefined && this.confirmed.hasBegun) this.#watchdog.refused();

@@ -24,8 +24,9 @@ const RESTART_PAUSE_MS = 60_000;
 const COMMAND_TIMEOUT_MS = 60_000;
 /** op-node looks for the next L1 origin only when it starts a block, and its L1 node may be a few blocks behind. */
 const REBUILD_BACKOFF: Backoff = { firstMs: 100, maxMs: 4_000 };
-/** After this many, the interval doubles each time, because each new block is kept until one with its number is confirmed. */
+/** After this many, the L1 node is far behind, and building so often would only waste work. */
 export const QUICK_REBUILDS = 20;
+const SLOW_REBUILD_BACKOFF: Backoff = { firstMs: REBUILD_BACKOFF.maxMs, maxMs: 5 * 60_000 };
 const CONTROLLING = "starting or stopping op-node's sequencer";
 
 export interface WatchdogPorts {
@@ -160,7 +161,10 @@ export class Watchdog {
   async #rebuild(parent: Hash): Promise<void> {
     const { opNode, confirmed, offers, metrics, clock, logger, signal } = this.#ports;
     const count = this.#rebuilds?.parent === parent ? this.#rebuilds.count + 1 : 1;
-    const pauseMs = backoffMs(REBUILD_BACKOFF, count) * 2 ** Math.max(0, count - QUICK_REBUILDS);
+    const pauseMs =
+      count < QUICK_REBUILDS
+        ? backoffMs(REBUILD_BACKOFF, count)
+        : backoffMs(SLOW_REBUILD_BACKOFF, count - QUICK_REBUILDS + 1);
     this.#rebuilds = { parent, count, nextMs: clock.monotonicMs() + pauseMs };
     logger.info("op-node has to build its block again, with the next L1 origin", { head: confirmed.head.number });
     metrics.rebuilds.inc();

@@ -22,7 +22,7 @@ it.each([
   const files = { network: await networkFile(), engineJwtFile: fileWith(KEY), keyFile: fileWith(KEY) };
   const addresses = { opNodeUrl: up, engineUrl: up, l1Url: up, rpcPort, peerHost: "127.0.0.1", peerPort: "0" };
   const config = readSidecarConfig({ flags: { ...files, ...addresses, owner: KEY, ...changes }, env: {} });
-  const { warnings } = await start((logger, signal) => runSidecar(config, logger, signal));
+  const { warnings } = start((logger, signal) => runSidecar(config, logger, signal));
   const get = (path: string): Promise<Response> => fetch(`http://127.0.0.1:${rpcPort}${path}`);
   await vi.waitFor(async () => {
     expect(await (await get("/status")).json()).toMatchObject({ forks: [{ fork: "lagoon", outlook }] });

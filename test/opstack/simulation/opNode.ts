@@ -27,8 +27,13 @@ export function payloadOf(number: bigint, parent: Hash, { transactions, timestam
     timestamp: hexOf(timestamp),
     gasLimit: "0x1c9c380",
     extraData: "0x",
-    ...{ stateRoot: ZERO, receiptsRoot: ZERO, logsBloom: "0x", gasUsed: "0x0", baseFeePerGas: "0x1" },
-    ...{ blobGasUsed: "0x0", excessBlobGas: "0x0" },
+    stateRoot: ZERO,
+    receiptsRoot: ZERO,
+    logsBloom: "0x",
+    gasUsed: "0x0",
+    baseFeePerGas: "0x1",
+    blobGasUsed: "0x0",
+    excessBlobGas: "0x0",
     transactions: ["0x7e", ...transactions],
   };
   const named = (blockHash: string | undefined): Payload =>

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 
 import { ENTRIES_2 } from "../../../src/opstack/chain/switches.ts";
+import { OPEN_MAX, SUPERSEDED } from "../../../src/opstack/sidecar/offers.ts";
 import { campaignSize } from "../../support/campaignSize.ts";
 import { payloadOf } from "./opNode.ts";
 import { randomOf, World } from "./world.ts";
@@ -75,6 +76,27 @@ test("the chain stalls while Crema is unavailable, then catches up", async () =>
   world.ledger.isDown = false;
   await world.run(30);
   expect(Math.min(...world.heads)).toBeGreaterThanOrEqual(56);
+  expect(world.isConsistent).toBe(true);
+});
+
+test("TURN-2: in an outage, a sidecar pursues a bounded number of op-node's blocks", async () => {
+  const world = chainOf("a", "b");
+  await world.run(3);
+  world.ledger.isDown = true;
+  await world.run(2);
+  const { session, opNode } = world.sets[0]!;
+  const { number, hash, timestamp } = opNode.head;
+  const results: unknown[] = [];
+  for (let index = 0; index < OPEN_MAX + 2; index++) {
+    const payload = payloadOf(number + 1n, hash, { transactions: [`0x0${index}`], timestamp: timestamp + 1n });
+    void session!.commit(payload).then((result) => results.push(result));
+    await world.run(1);
+  }
+  expect(session!.offers.inFlight).toBe(OPEN_MAX);
+  expect(results).toEqual([SUPERSEDED, SUPERSEDED, SUPERSEDED]);
+  world.ledger.isDown = false;
+  await world.run(5);
+  expect(Math.min(...world.heads)).toBeGreaterThan(Number(number) + 2);
   expect(world.isConsistent).toBe(true);
 });
 
