@@ -33,6 +33,8 @@ function argumentsFor(setup: ClientSetup): readonly string[] {
   return [
     ...["--config", config, "--datadir", dataDir, "--networkid", String(chainId)],
     ...["--syncmode", "full", "--gcmode", "archive", "--state.scheme", "hash", "--ipcdisable"],
+    // The database reserves disk space in proportion to this, and more than 1 GB by default.
+    ...["--cache", "128"],
     ...["--nodiscover", "--bootnodes", "", "--nat", "none", "--nodekeyhex", p2pKey.slice(2)],
     ...["--http", "--http.addr", host, "--http.port", String(ports.rpc)],
     ...["--http.api", "eth,net,web3,txpool,debug,miner"],
