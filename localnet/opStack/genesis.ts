@@ -37,6 +37,7 @@ const OLD_FORKS = [
   ...["muirGlacier", "berlin", "london", "arrowGlacier", "grayGlacier", "mergeNetsplit"],
 ];
 const BASE_FEE = 1_000_000_000;
+const MESSAGE_PASSER = "0x4200000000000000000000000000000000000016";
 const BALANCE = parseEther("1000000");
 const ADDRESS_BYTES = 20;
 /** The leading version byte selects the Ecotone format. */
@@ -72,7 +73,11 @@ export function genesisFile({ chainId, l1Origin, funded, forks, gasLimit = GAS_L
     difficulty: "0x0",
     coinbase: COINBASE,
     baseFeePerGas: toQuantity(BASE_FEE),
-    alloc: Object.fromEntries(funded.map((address) => [address, { balance: toQuantity(BALANCE) }])),
+    alloc: {
+      ...Object.fromEntries(funded.map((address) => [address, { balance: toQuantity(BALANCE) }])),
+      // Since Isthmus, the header has this account's storage root, and op-node takes an empty trie for a missing root.
+      [MESSAGE_PASSER]: { balance: "0x0", nonce: "0x1", storage: { [toBeHex(0, 32)]: toBeHex(1, 32) } },
+    },
   };
 }
 
