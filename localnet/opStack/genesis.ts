@@ -37,6 +37,9 @@ const OLD_FORKS = [
   ...["muirGlacier", "berlin", "london", "arrowGlacier", "grayGlacier", "mergeNetsplit"],
 ];
 const BASE_FEE = 1_000_000_000;
+/** op-node's default. */
+const DA_FOOTPRINT_SCALAR = 400n;
+const L1_BLOCK = "0x4200000000000000000000000000000000000015";
 const MESSAGE_PASSER = "0x4200000000000000000000000000000000000016";
 const BALANCE = parseEther("1000000");
 const ADDRESS_BYTES = 20;
@@ -76,9 +79,16 @@ export function genesisFile({ chainId, l1Origin, funded, forks, gasLimit = GAS_L
     alloc: {
       ...Object.fromEntries(funded.map((address) => [address, { balance: toQuantity(BALANCE) }])),
       // Since Isthmus, the header has this account's storage root, and op-node takes an empty trie for a missing root.
-      [MESSAGE_PASSER]: { balance: "0x0", nonce: "0x1", storage: { [toBeHex(0, 32)]: toBeHex(1, 32) } },
+      [MESSAGE_PASSER]: accountWith(0, 1n),
+      // op-geth takes Jovian's DA footprint scalar from the L1 attributes, but op-reth reads it from this slot.
+      [L1_BLOCK]: accountWith(8, DA_FOOTPRINT_SCALAR << 96n),
     },
   };
+}
+
+/** Stands in for a predeployed contract. It has one word of storage, and no code. */
+function accountWith(slot: number, word: bigint): object {
+  return { balance: "0x0", nonce: "0x1", storage: { [toBeHex(slot, 32)]: toBeHex(word, 32) } };
 }
 
 /** Since Holocene, a header states the fee market of the next block. Jovian adds a minimum base fee. */
