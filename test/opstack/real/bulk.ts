@@ -3,7 +3,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { systemRandom } from "../../../src/base/runtime/random.ts";
 import { NamespaceId } from "../../../src/protocol/scalars.ts";
 import { GAP_MS_MAX, LARGE_THROTTLE, type Scenario } from "./scenario.ts";
-import { restartBatcher, sendData, settled } from "./steps.ts";
+import { forceBlock, restartBatcher, sendData, settled } from "./steps.ts";
 import { blocks } from "./world.ts";
 
 /** Scenarios that put megabytes into the namespace. Every sidecar that starts afterwards has to read them. */
@@ -55,9 +55,9 @@ export const BULK_SCENARIOS: readonly Scenario[] = [
     run: async (stage, during) => {
       await restartBatcher(stage, LARGE_THROTTLE);
       await during(async () => {
-        const largest = Math.max(...(await sendData(stage, stage.spare, 9, 120_000)));
-        stage.say(`the largest block has ${String(largest)} bytes`);
-        if (largest < 1_000_000) throw new Error("no block has 1 MB");
+        await forceBlock(stage, "random data", 1_000_000, async () =>
+          Math.max(...(await sendData(stage, stage.spare, 9, 120_000))),
+        );
         await blocks(stage, 3);
       });
       await settled(stage);

@@ -12,7 +12,7 @@ import { readSidecarStatus } from "../../../src/opstack/statusDocument.ts";
 import { until } from "../../support/until.ts";
 import { asOwner, tryAsOwner } from "./owner.ts";
 import { LARGE_BLOCKS, type During, type Scenario } from "./scenario.ts";
-import { balanceOf, headOf, restartNode, sendData, settled } from "./steps.ts";
+import { balanceOf, forceBlock, headOf, restartNode, sendData, settled } from "./steps.ts";
 import { blocks, TRANSACTION_BYTES_MAX, type Stage } from "./world.ts";
 
 /** The most that a transaction pool and the deposit contract take, with some room. */
@@ -31,12 +31,13 @@ function statusOf({ sidecarUrl: url }: ChainSet): Promise<z.output<typeof status
   return readSidecarStatus({ url, timeoutMs: 5_000, fetch }, statusSchema);
 }
 
-/** Fails unless a block since `from` has more than this many bytes. */
-async function requireSize({ follower, say }: Stage, what: string, from: number, bytes: number): Promise<void> {
-  const numbers = Array.from({ length: (await headOf(follower)) - from }, (_, index) => from + 1 + index);
-  const largest = Math.max(...(await Promise.all(numbers.map(async (each) => (await blockOf(follower, each)).size))));
-  say(`${what}: the largest block has ${largest} bytes`);
-  if (largest <= bytes) throw new Error(`${what}: no block has more than ${bytes} bytes`);
+/** The size of the largest block that the follower gets while `send` runs. */
+async function largestDuring({ follower }: Stage, send: () => Promise<unknown>): Promise<number> {
+  const newest = async (): Promise<number> => Number(await follower.rpc.call("eth_blockNumber", []));
+  const from = await newest();
+  await send();
+  const numbers = Array.from({ length: (await newest()) - from }, (_, index) => from + 1 + index);
+  return Math.max(...(await Promise.all(numbers.map(async (each) => (await blockOf(follower, each)).size))));
 }
 
 /** Two deposits of random data in one L1 block. No builder flag applies to them. */
@@ -72,6 +73,8 @@ async function sendZeros(stage: Stage): Promise<void> {
   // The first nonce comes last, so that they all become executable at once.
   for (let nonce = first + count - 1; nonce >= first; nonce--) {
     const signed = await spare.signTransaction({ ...terms, nonce, data });
+    // That leaves the sequencers most of a block time to execute them.
+    if (nonce === first) await blocks(stage, 1);
     // A sequencer may already have it from the other one.
     await Promise.allSettled(targets.map(({ rpc }) => rpc.call("eth_sendRawTransaction", [signed])));
   }
@@ -135,17 +138,15 @@ export const CHAIN_SCENARIOS: readonly Scenario[] = [
     run: async (stage, during) => {
       await blocks(stage, 3);
       await settled(stage);
-      const from = await headOf(stage.follower);
-      await during(() => depositData(stage));
-      await requireSize(stage, "deposits", from, TRANSACTION_BYTES_MAX);
-      await during(async () => {
-        await sendData(stage, stage.spare, Math.ceil(MEGABYTE / DATA_BYTES), DATA_BYTES);
-      });
-      await requireSize(stage, "random data", from, MEGABYTE);
+      const force = (what: string, bytes: number, send: () => Promise<unknown>): Promise<void> =>
+        during(() => forceBlock(stage, what, bytes, () => largestDuring(stage, send)));
+      await force("deposits", TRANSACTION_BYTES_MAX, () => depositData(stage));
+      await force("random data", MEGABYTE, () =>
+        sendData(stage, stage.spare, Math.ceil(MEGABYTE / DATA_BYTES), DATA_BYTES),
+      );
       // Without batches, the follower cannot get the block from L1.
       await stage.chain.batcher?.kill();
-      await during(() => sendZeros(stage));
-      await requireSize(stage, "zeros", from, POSTED_BYTES_MAX / 2);
+      await force("zeros", POSTED_BYTES_MAX / 2, () => sendZeros(stage));
       await stage.chain.batcher?.start();
       await settled(stage);
     },

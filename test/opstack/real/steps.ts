@@ -16,6 +16,7 @@ const amount = z.string().transform(BigInt);
 const sized = z.object({ size: z.string().transform(Number) });
 const sidecarStatus = z.object({ head: z.object({ number: z.string().transform(Number) }) });
 const LATE_MS_MAX = 3_000;
+const FORCING_ATTEMPTS = 5;
 const SETTLE_MS = 120_000;
 /** Since Isthmus, a transaction pays at least this much for each byte that is not zero. */
 const FLOOR_GAS_PER_BYTE = 40;
@@ -142,4 +143,22 @@ export async function sendData(stage: Stage, from: Wallet, count: number, bytes:
   const sizeOf = async (number: number): Promise<number> =>
     sized.parse(await stage.follower.rpc.call("eth_getBlockByNumber", [toQuantity(number), false])).size;
   return Promise.all([...numbers].map(sizeOf));
+}
+
+/**
+ * Repeats `send`, which returns the size of its largest block, until that exceeds `bytes`. A sequencer may seal a block while it has
+ * executed only some of the transactions, and then spreads them over two.
+ */
+export async function forceBlock(
+  { say }: Stage,
+  what: string,
+  bytes: number,
+  send: () => Promise<number>,
+): Promise<void> {
+  for (let attempt = 0; attempt < FORCING_ATTEMPTS; attempt++) {
+    const largest = await send();
+    say(`${what}: the largest block has ${largest} bytes`);
+    if (largest > bytes) return;
+  }
+  throw new Error(`${what}: no block has more than ${bytes} bytes`);
 }
