@@ -1,7 +1,7 @@
 import { steadyOf } from "./judgement.ts";
 import { FOOTPRINT_GAS_LIMIT, sendHardCases } from "./orderedFootprint.ts";
 import { checkBlocks, orderByCommittee } from "./ordering.ts";
-import { GAP_MS_MAX, type Scenario } from "./scenario.ts";
+import type { Scenario } from "./scenario.ts";
 import { killActive } from "./steps.ts";
 import { blocks } from "./world.ts";
 
@@ -38,8 +38,6 @@ export const ORDER_SCENARIOS: readonly Scenario[] = [
     name: "ordered-footprint",
     what: "Crema orders more data than a block holds, transactions that no block can hold, junk and a delegation",
     chain: { gasLimit: FOOTPRINT_GAS_LIMIT },
-    // Two builders and three checkers each try the junk on their execution client, all on one machine.
-    gapMsMax: 2 * GAP_MS_MAX,
     run: async (stage, during) => {
       await blocks(stage, 3);
       await orderByCommittee(stage);
