@@ -7,7 +7,7 @@ import { opReth as createOpReth } from "./opReth.ts";
 
 const SOURCES =
   "These programs are not in any package registry. Crema is tested with op-node and op-batcher from " +
-  "https://github.com/ethereum-optimism/optimism at op-node/v1.19.6, " +
+  "https://github.com/ethereum-optimism/optimism at v1.19.6, " +
   "and with https://github.com/ethereum-optimism/op-geth at v1.101702.3-rc.7.";
 
 /** Finds the binaries at OP_NODE, OP_RETH or else OP_GETH, and OP_BATCHER. Throws a `StartError` that explains what is missing. */
