@@ -9,6 +9,7 @@ import { programFile } from "../../src/base/program/installation.ts";
 import { systemRandom } from "../../src/base/runtime/random.ts";
 import * as Entry from "../../src/opstack/chain/entry.ts";
 import * as Settings from "../../src/opstack/chain/settings.ts";
+import { ENTRIES_2 } from "../../src/opstack/chain/switches.ts";
 import { NamespaceId } from "../../src/protocol/scalars.ts";
 import type { Client } from "../../src/sdk/client.ts";
 import { submitterOf } from "../../src/sdk/transactions/lease.ts";
@@ -51,6 +52,8 @@ export interface SidecarOptions {
   readonly crema: CremaSide;
   /** The L1 of the OP Stack chain. */
   readonly l1Url: string;
+  /** How many blocks behind the L1 head the sequencers build. */
+  readonly l1Depth: number;
   readonly owner: Key;
   readonly key: Key;
   /** All sets of the chain. */
@@ -59,7 +62,7 @@ export interface SidecarOptions {
 
 /** Creates the service that runs `crema op-sidecar run` next to an op-node. */
 export function createSidecar(set: NodeSet, options: SidecarOptions): Service {
-  const { processes, layout, crema, l1Url, owner, key, sets } = options;
+  const { processes, layout, crema, l1Url, l1Depth, owner, key, sets } = options;
   const { name, ports, links } = set;
   const folder = join(layout.dataDir, name);
   const keyFile = join(folder, "checker.key");
@@ -81,6 +84,7 @@ export function createSidecar(set: NodeSet, options: SidecarOptions): Service {
         engineUrl: links.engine,
         engineJwtFile: set.jwtFile,
         l1Url: links.through(l1Url),
+        l1Confirmations: l1Depth - 1,
         keyFile,
         sequencer: set.isSequencer,
         rpcPort: ports.sidecar,
@@ -110,14 +114,15 @@ export function firstSettings(
   genesisHash: string,
   /** The checkers' keys, by name. */
   checkers: ReadonlyMap<string, Key>,
+  changes: Partial<Settings.Settings> = {},
 ): Settings.Settings {
-  const old = { regolith: 0, canyon: 0, delta: 0, ecotone: 0 };
   return Settings.parse({
     serial: 1,
     signatures: Math.min(SIGNATURES, checkers.size),
     checkers: [...checkers].map(([name, { publicKey }]) => ({ name, key: toHex(publicKey) })),
-    forks: spec.fjord === null ? old : { ...old, fjord: spec.fjord, granite: spec.fjord },
+    forks: { ...spec.forks, [ENTRIES_2]: 0 },
     continueFrom: { number: 0, hash: toHash(genesisHash) },
+    ...changes,
   });
 }
 

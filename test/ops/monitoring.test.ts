@@ -21,6 +21,7 @@ import { registerNodeMetrics } from "../../src/node/metrics/nodeMetrics.ts";
 import { registerNoticeMetrics } from "../../src/node/metrics/noticeMetrics.ts";
 import { registerUpgradeMetrics } from "../../src/node/metrics/upgradeMetrics.ts";
 import { createMetrics as createSignerMetrics } from "../../src/opstack/bond/metrics.ts";
+import { createFlashblocksMetrics } from "../../src/opstack/flashblocks/metrics.ts";
 import { createMetrics as createSidecarMetrics } from "../../src/opstack/sidecar/metrics.ts";
 import { metricsOf } from "./promql.ts";
 
@@ -106,6 +107,7 @@ function validatorRegistry(): Registry {
 function sidecarRegistry(): Registry {
   const metrics = createSidecarMetrics();
   metrics.refusals.inc({ checker: "other" }, 0);
+  createFlashblocksMetrics(metrics.registry);
   return metrics.registry;
 }
 

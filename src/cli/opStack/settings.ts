@@ -7,9 +7,11 @@ import { lowerHex } from "../../base/config/spelling.ts";
 import { readTextFile } from "../../base/config/textFile.ts";
 import { warnOfInput } from "../../base/config/warnings.ts";
 import { parseYamlDocument } from "../../base/config/yamlDocument.ts";
+import type { Draft } from "../../opstack/chain/draft.ts";
 import * as Settings from "../../opstack/chain/settings.ts";
+import { ENTRIES_2, isSuspended, isSwitch } from "../../opstack/chain/switches.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
-import { queryOpNode, type ChainView } from "./opNode.ts";
+import { queryOpNode, requireStandstill, type ChainView } from "./opNode.ts";
 import { ORDERERS } from "./orderers.ts";
 import { openNetwork, ownerOf, publish, readDraft, surveyNow, type PublishOptions } from "./publish.ts";
 
@@ -22,7 +24,11 @@ interface Options extends PublishOptions {
   readonly removeChecker?: readonly string[];
   readonly signatures?: number;
   readonly order?: (typeof ORDERERS)[number];
+  readonly entryFormat?: number;
 }
+
+const UNGUARDED =
+  "These settings abandon whatever is confirmed before they take effect. `crema op-sidecar restart` fails instead.";
 
 /** The settings file. YAML is read as text, because an unquoted `0x…` would become a number. */
 const fileSchema = z.strictObject({
@@ -33,32 +39,50 @@ const fileSchema = z.strictObject({
   continueFrom: z.strictObject({ number: z.coerce.number(), hash: z.string() }).optional(),
 });
 type FileSettings = z.output<typeof fileSchema>;
+type Requested = FileSettings & { readonly removed: readonly string[]; readonly entryFormat?: number | undefined };
 
 /** `crema op-sidecar settings`. */
 export async function changeSettings(options: Options): Promise<void> {
-  await (options.in === undefined ? prepare(options) : publish(readDraft(options.in), options));
+  await (options.in === undefined ? prepare(options) : resume(readDraft(options.in), options));
+}
+
+async function resume(draft: Draft, options: Options): Promise<void> {
+  const { present, settings, expected } = draft;
+  const named = settings.continueFrom;
+  if (named !== undefined && present !== undefined && expected === undefined) warnOfInput(UNGUARDED);
+  await publish(draft, options, async () => {
+    if (named === undefined || expected === undefined || options.opNode === undefined) return;
+    // Only a block beyond the confirmed head can have been built without Crema.
+    if (named.number <= (expected.head?.number ?? -1n)) return;
+    await requireStandstill(await queryOpNode(options.opNode), { number: BigInt(named.number), hash: named.hash });
+  });
 }
 
 async function prepare(options: Options): Promise<void> {
   const node = options.opNode === undefined ? undefined : await queryOpNode(options.opNode);
   const namespace = node?.namespace ?? (options.chainId === undefined ? undefined : NamespaceId(options.chainId));
   if (namespace === undefined) throw new ConfigError(["pass --op-node or --chain-id"]);
+  for (const warning of node?.warnings ?? []) warnOfInput(warning);
   const owner = await ownerOf(options);
   const { client, genesis } = await openNetwork(options);
   const chain = { genesis, namespace, owner };
   const present = (await surveyNow(client, chain)).settings?.settings;
-  const settings = changed(present, requestedBy(options), node);
-  await publish({ chain, present, settings, notes: [], signature: undefined }, options);
+  const requested = requestedBy(options);
+  const isNew = present === undefined && requested.forks?.[ENTRIES_2] === undefined;
+  const settings = changed(
+    present,
+    { ...requested, entryFormat: options.entryFormat ?? (isNew ? 2 : undefined) },
+    node,
+  );
+  const notes = [
+    ...(isSuspended(settings) ? ["The chain stays suspended until `crema op-sidecar return`."] : []),
+    ...(present !== undefined && settings.continueFrom !== undefined ? [UNGUARDED] : []),
+  ];
+  await publish({ chain, present, settings, notes, signature: undefined }, options);
 }
 
 /** Options take precedence over the file. */
-function requestedBy({
-  file,
-  checker = [],
-  removeChecker = [],
-  signatures,
-  order,
-}: Options): FileSettings & { removed: readonly string[] } {
+function requestedBy({ file, checker = [], removeChecker = [], signatures, order }: Options): Requested {
   const requested = file === undefined ? {} : readSettingsFile(file);
   const added = checker.map((each): [string, string] => {
     const at = each.lastIndexOf("=");
@@ -89,7 +113,7 @@ export function readSettingsFile(path: string): FileSettings {
 /** New settings never inherit the current `continueFrom`, because it would take effect again. */
 export function changed(
   present: Settings.Settings | undefined,
-  { removed, ...requested }: FileSettings & { removed: readonly string[] },
+  { removed, entryFormat, ...requested }: Requested,
   node: Pick<ChainView, "forks" | "heads"> | undefined,
 ): Settings.Settings {
   const keys = new Map(present?.checkers.map(({ name, key }) => [name, key]));
@@ -110,8 +134,21 @@ export function changed(
     serial: (present?.serial ?? 0) + 1,
     signatures: requested.signatures ?? present?.signatures ?? Math.min(2, keys.size),
     checkers: [...keys].map(([name, key]) => ({ name, key })),
-    forks: requested.forks ?? node?.forks ?? present?.forks ?? {},
+    forks: withSwitches(requested.forks ?? node?.forks ?? present?.forks ?? {}, present, entryFormat),
     ...(order === "committee" && { order }),
     ...(continueFrom && { continueFrom }),
   });
+}
+
+/** CHAIN-8: op-node does not list Crema's switches, so they carry over from the present settings. */
+function withSwitches(
+  forks: Settings.Settings["forks"],
+  present: Settings.Settings | undefined,
+  entryFormat: number | undefined,
+): Settings.Settings["forks"] {
+  const kept = Object.entries(present?.forks ?? {}).filter(([name]) => isSwitch(name));
+  const all = new Map([...kept, ...Object.entries(forks)]);
+  if (entryFormat === 1) all.delete(ENTRIES_2);
+  if (entryFormat === 2) all.set(ENTRIES_2, 0);
+  return Object.fromEntries(all);
 }

@@ -6,9 +6,10 @@ import { retry, retryUntilAborted, type Backoff } from "../../base/runtime/retry
 import type { NamespaceId } from "../../protocol/scalars.ts";
 import type { NamespaceContent } from "../../sdk/blocks/verifiedBlock.ts";
 import type { Client } from "../../sdk/client.ts";
-import { recoverSenders } from "./accounts.ts";
+import { recoverSigners } from "./accounts.ts";
 import { NamespaceWindow } from "./namespaceWindow.ts";
-import { oldestFor, type Candidate } from "./order.ts";
+import { oldestFor, WAIT_MS, type Candidate } from "./order.ts";
+import { drawCandidates } from "./rationing.ts";
 import type { Terms } from "./terms.ts";
 import { readUserTransaction } from "./userTransaction.ts";
 
@@ -21,12 +22,15 @@ export interface NamespaceReaderOptions {
   readonly logger: Logger;
 }
 
-/** How far to read ahead of the latest requested block. This bounds memory use. */
-const AHEAD_MS = 60_000n;
+/** How far to read ahead of the latest requested block. This bounds memory use, and is enough to see that a block is overdue. */
+const AHEAD_MS = WAIT_MS;
+/** A read that began less than this before the window is continued, because a new one would not be faster. */
+const BEHIND_MS = 10_000n;
 const BACKOFF: Backoff = { firstMs: 500, maxMs: 500 };
 
 interface Reading {
   readonly window: NamespaceWindow;
+  readonly fromMs: bigint;
   readonly stop: () => void;
 }
 
@@ -67,12 +71,14 @@ export class NamespaceReader {
   #readingFor(block: Pick<Terms, "timestamp">): Reading {
     const fromMs = oldestFor(block);
     const present = this.#reading;
-    const isTooOld = present !== undefined && present.window.readToMs !== 0n && present.window.readToMs < fromMs;
+    // A read begins with a Crema block from before its `fromMs`. That alone must not restart it, or it would never get further.
+    const isTooOld = present !== undefined && present.fromMs + BEHIND_MS < fromMs && present.window.readToMs < fromMs;
     if (present?.window.beginsBefore(block) === true && !isTooOld) return present;
     present?.stop();
     const control = new AbortController();
     const reading = {
       window: new NamespaceWindow(fromMs),
+      fromMs,
       stop: () => {
         control.abort();
         this.#changed.notify();
@@ -108,13 +114,14 @@ export class NamespaceReader {
   /** Retries until the execution client responds, because no transaction may be skipped. */
   async #candidatesIn({ header, transactions }: NamespaceContent, signal: AbortSignal): Promise<readonly Candidate[]> {
     const { namespace, rpc, clock, logger } = this.#options;
-    const signed = transactions.flatMap(({ data }) => readUserTransaction(data, namespace) ?? []);
+    const read = transactions.flatMap(({ data }) => readUserTransaction(data, namespace) ?? []);
+    const signed = drawCandidates(read, header.timestamp);
     if (signed.length === 0) return [];
     const onFailure = (error: unknown): void => {
       logger.warn("the execution client failed to recover transaction senders; retrying", { error });
     };
     const senders = await retry({ clock, signal, backoff: BACKOFF, isTransient: isRpcError, onFailure }, () =>
-      recoverSenders(rpc, signed, signal),
+      recoverSigners(rpc, signed, signal),
     );
     const place = { height: header.height, timestampMs: header.timestamp };
     return signed.flatMap((transaction, index) => {

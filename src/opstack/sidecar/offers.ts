@@ -1,26 +1,28 @@
 import type { Hash } from "../../base/crypto/hash.ts";
-import { sleep, type Clock } from "../../base/runtime/clock.ts";
+import { sleep } from "../../base/runtime/clock.ts";
 import { messageOf } from "../../base/runtime/errors.ts";
 import { keepNewest } from "../../base/runtime/keepNewest.ts";
-import type { Logger } from "../../base/runtime/logger.ts";
-import { retryUntilAborted } from "../../base/runtime/retry.ts";
 import { aborted, isAborted, timeLimit } from "../../base/runtime/timeLimit.ts";
-import type { Client } from "../../sdk/client.ts";
-import { ProblemError } from "../../sdk/errors.ts";
-import type { Chain, InForce } from "../chain/confirmedChain.ts";
+import { assemblyId, type InForce } from "../chain/confirmedChain.ts";
 import * as Entry from "../chain/entry.ts";
-import { pack, type Payload } from "../payload.ts";
-import type { Checker } from "./checker.ts";
+import { partBytesFor, split } from "../chain/parts.ts";
+import { entryFormat } from "../chain/switches.ts";
+import type { Flashblocks } from "../flashblocks/flashblocks.ts";
+import { BINARY_BYTES_MAX, pack, packBinary, type Payload } from "../payload.ts";
+import type { Checker, Seat } from "./checker.ts";
 import type { Confirmed } from "./confirmed.ts";
 import type { Halt } from "./halt.ts";
-import type { Metrics } from "./metrics.ts";
-import type { Obstacles } from "./obstacles.ts";
 import type { Peers } from "./peers.ts";
+import { waitForRivals } from "./rivals.ts";
+import type { RollCall } from "./rollCall.ts";
 import type { SigningJudge } from "./signingJudge.ts";
+import { Submitter, type SubmitterPorts } from "./submitter.ts";
 import { distance } from "./turn.ts";
 
 /** Maximum number of blocks tracked as op-node's own. */
 const OFFERED_MAX = 256;
+/** During an outage, op-node builds one block after another on the same parent. Only this many are pursued at once. */
+export const OPEN_MAX = 8;
 const RETRY_MS = 100;
 /** How long to retry a block that other checkers reject before dropping it, so that op-node can build a new one. */
 const REFUSED_MS = 2_000;
@@ -29,8 +31,7 @@ const REFUSED_MS = 2_000;
  * read it.
  */
 const AHEAD_MS = 2_000;
-/** Timeout after which the block is resubmitted. Submission is idempotent. */
-const SUBMISSION_MS = 30_000;
+const FORMAT_REMEDY = "the owner can allow larger blocks with `crema op-sidecar settings --entry-format 2`";
 
 /** The result for a block that op-node has offered. */
 export type OfferResult =
@@ -40,31 +41,45 @@ export type OfferResult =
   /** The block can never be confirmed. */
   | { readonly kind: "refused"; readonly reason: string };
 
-export interface OffersPorts {
-  readonly chain: Chain;
+interface Times {
+  /** By the wall clock. */
+  readonly offeredMs: number;
+  /** When the other checkers were first asked, by the monotonic clock. */
+  firstAskedMs: number | undefined;
+}
+
+/** The result for a block that made room for a newer one. op-node has stopped waiting for it. */
+export const SUPERSEDED: OfferResult = { kind: "refused", reason: "op-node has built newer blocks" };
+
+interface Open {
+  readonly result: Promise<OfferResult>;
+  readonly control: AbortController;
+}
+
+export interface OffersPorts extends SubmitterPorts {
   readonly confirmed: Confirmed;
   readonly judge: SigningJudge;
   readonly peers: Peers;
-  readonly client: Pick<Client, "submit">;
-  readonly clock: Clock;
-  readonly logger: Logger;
   readonly checker: Checker;
   readonly halt: Halt;
-  readonly obstacles: Obstacles;
-  readonly metrics: Metrics;
+  readonly rollCall: RollCall;
+  readonly flashblocks?: Pick<Flashblocks, "standBack"> | undefined;
   /** TURN-1: how long a checker waits for each checker before it. */
   readonly standbyDelayMs: number;
-  readonly signal: AbortSignal;
 }
 
 /** Gets the blocks of this sidecar's op-node confirmed, unless another sequencer's block is confirmed first. */
 export class Offers {
   readonly #ports: OffersPorts;
-  readonly #open = new Map<Hash, Promise<OfferResult>>();
+  readonly #open = new Map<Hash, Open>();
   readonly #offered = new Set<Hash>();
+  readonly #submitter: Submitter;
+  /** Whether a block with several parts is on its way. */
+  #isSplitting = false;
 
   constructor(ports: OffersPorts) {
     this.#ports = ports;
+    this.#submitter = new Submitter(ports);
   }
 
   /** Whether op-node has built this block itself. */
@@ -83,22 +98,28 @@ export class Offers {
   offer(payload: Payload): Promise<OfferResult> {
     const { hash } = payload;
     const known = this.#open.get(hash);
-    if (known !== undefined) return known;
+    if (known !== undefined) return known.result;
     this.#offered.add(hash);
     keepNewest(this.#offered, OFFERED_MAX);
-    const offerResult = this.#pursue(payload).finally(() => this.#open.delete(hash));
-    this.#open.set(hash, offerResult);
-    return offerResult;
+    // The oldest block stays, because some of its parts may be final already (PART-5).
+    const [, second] = this.#open.values();
+    if (this.#open.size >= OPEN_MAX) second?.control.abort();
+    const control = new AbortController();
+    const result = this.#pursue(payload, control.signal).finally(() => this.#open.delete(hash));
+    this.#open.set(hash, { result, control });
+    return result;
   }
 
-  async #pursue(payload: Payload): Promise<OfferResult> {
-    const { confirmed, clock, signal } = this.#ports;
+  async #pursue(payload: Payload, superseded: AbortSignal): Promise<OfferResult> {
+    const { confirmed, clock } = this.#ports;
+    const signal = AbortSignal.any([this.#ports.signal, superseded]);
     await confirmed.until(() => confirmed.isCaughtUp, signal);
-    const offeredMs = clock.wallMs();
+    const times: Times = { offeredMs: clock.wallMs(), firstAskedMs: undefined };
     const limit = timeLimit(clock, AHEAD_MS, signal);
     await confirmed.until(() => confirmed.head.number + 1n >= payload.number, limit.signal);
     limit.end();
     for (;;) {
+      if (isAborted(superseded)) return SUPERSEDED;
       if (isAborted(signal)) return { kind: "refused", reason: "the sidecar is stopping" };
       const offerResult = this.#resultOf(payload);
       if (offerResult !== undefined) return offerResult;
@@ -110,7 +131,8 @@ export class Offers {
       const ended = over.then(() => {
         attempt.abort();
       });
-      const refusal = await this.#attempt(payload, settings, offeredMs, attempt.signal);
+      const { leaving } = this.#ports.rollCall;
+      const refusal = await this.#attempt(payload, settings, times, AbortSignal.any([attempt.signal, leaving]));
       attempt.abort();
       await ended;
       if (refusal !== undefined) return { kind: "refused", reason: refusal };
@@ -129,11 +151,12 @@ export class Offers {
   async #attempt(
     payload: Payload,
     inForce: InForce | undefined,
-    offeredMs: number,
+    times: Times,
     signal: AbortSignal,
   ): Promise<string | undefined> {
-    const { chain, checker, judge, peers, clock, confirmed, halt } = this.#ports;
-    if (halt.reason !== undefined) return halt.reason;
+    const { checker, judge, clock, confirmed, halt, rollCall } = this.#ports;
+    const stop = halt.reason ?? rollCall.away;
+    if (stop !== undefined) return stop;
     if (inForce === undefined) return "the chain has no settings yet";
     if (!confirmed.hasBegun) return "the chain's settings have to name a block to continue from";
     const own = checker.seat();
@@ -145,33 +168,105 @@ export class Offers {
     if (verdict.kind === "invalid") return `${verdict.rule}: ${verdict.reason}`;
     if (verdict.kind === "unknown") return this.#pause(signal, `it cannot be checked: ${verdict.reason}`);
     this.#measure("check", beganMs);
+    const objection = await rollCall.objection(payload);
+    if (objection !== undefined) return this.#pause(signal, objection);
 
     const places = distance(own.place, confirmed.state.submitter, settings.checkers.length);
-    const dueMs = Math.max(Number(payload.timestamp) * 1_000, offeredMs) + places * this.#ports.standbyDelayMs;
+    const dueMs = Math.max(Number(payload.timestamp) * 1_000, times.offeredMs) + places * this.#ports.standbyDelayMs;
     // The checker whose turn it is submits at once, because op-node seals a block slightly before its time.
-    if (places > 0) await sleep(clock, Math.max(0, dueMs - clock.wallMs()), signal);
+    if (places > 0) {
+      await sleep(clock, Math.max(0, dueMs - clock.wallMs()), signal);
+      await this.#ports.flashblocks?.standBack(payload, dueMs, signal);
+    }
     if (isAborted(signal)) return undefined;
 
+    const statement = await this.#statementOf(payload, hash, own, signal).catch((error: unknown) =>
+      this.#pause(signal, `Crema's size limit is not known: ${messageOf(error)}`),
+    );
+    if (typeof statement !== "object") return statement;
+    const isSplit = (statement.layout?.digests.length ?? 1) > 1;
+    if (places > 0) await waitForRivals(this.#ports, { place: own.place, isSplit }, signal);
+    if (isAborted(signal)) return undefined;
+    if (!isSplit) return this.#publish(statement, own, times, signal);
+    // PART-5: op-node builds another block when it tires of waiting. If that replaced the first, neither might ever be complete.
+    while (this.#isSplitting && !isAborted(signal)) await sleep(clock, RETRY_MS, signal);
+    if (isAborted(signal)) return undefined;
+    this.#isSplitting = true;
+    try {
+      return await this.#publish(statement, own, times, signal);
+    } finally {
+      this.#isSplitting = false;
+    }
+  }
+
+  /** Packs the block in the format that the settings demand. Resolves to the reason if it is too large. */
+  async #statementOf(
+    payload: Payload,
+    settings: Hash,
+    own: Seat,
+    signal: AbortSignal,
+  ): Promise<Entry.BlockStatement | string> {
+    const { confirmed, clock } = this.#ports;
+    const { number, parent, hash, timestamp } = payload;
+    const { signatures } = own.settings;
+    const isSplittable = entryFormat(own.settings, timestamp) === 2;
+    const body = isSplittable ? packBinary(payload) : pack(payload);
+    if (body === undefined) return `it is larger than ${String(BINARY_BYTES_MAX)} bytes: lower the chain's gas limit`;
+    const limit = await this.#submitter.entryBytesMax(body.length + Entry.partOverhead(signatures, 1), signal);
+    const statement = { number, parent, hash, settings, body };
+    const tooLarge = `it is too large for Crema, with ${String(body.length)} bytes`;
+    if (!isSplittable) {
+      // Just below the limit, it depends on the lease, and Crema's nodes decide.
+      return body.length > limit ? `${tooLarge} where an entry holds ${String(limit)}: ${FORMAT_REMEDY}` : statement;
+    }
+    const partBytes = partBytesFor(body.length, signatures, limit);
+    if (partBytes === undefined) return `${tooLarge} in ${String(Entry.PARTS_MAX)} parts: lower the chain's gas limit`;
+    const next = (confirmed.state.assemblies.get(own.place)?.round ?? 0n) + 1n;
+    const nowMs = BigInt(Math.floor(clock.wallMs()));
+    // Someone with this checker's key may have used up the rounds for this height.
+    return { ...statement, layout: Entry.layoutOf(body, partBytes, BigInt.asUintN(64, next > nowMs ? next : nowMs)) };
+  }
+
+  /** Collects the signatures, and submits the block. Resolves like `#attempt`. */
+  async #publish(
+    statement: Entry.BlockStatement,
+    { place, settings }: Seat,
+    times: Times,
+    signal: AbortSignal,
+  ): Promise<string | undefined> {
+    const { chain, checker, peers, clock, confirmed } = this.#ports;
     const askedMs = clock.monotonicMs();
-    const { number, parent, hash: block } = payload;
-    const statement = { number, parent, hash: block, settings: hash, body: pack(payload) };
-    const signature = checker.sign(Entry.blockMessage(chain, statement, own.place));
-    const entry = { kind: "block" as const, ...statement, signatures: [{ checker: own.place, signature }] };
-    const others = await peers.collect(chain, settings, entry, settings.signatures - 1, signal);
+    const firstAskedMs = (times.firstAskedMs ??= askedMs);
+    const signature = checker.sign(Entry.blockMessage(chain, statement, place));
+    const request = { kind: "block" as const, ...statement, signatures: [{ checker: place, signature }] };
+    const others = await peers.collect(chain, settings, request, settings.signatures - 1, signal);
     if (isAborted(signal)) return undefined;
     if (others === undefined) {
       await this.#pause(signal, "too few checkers have signed it");
-      const isHopeless = clock.wallMs() - offeredMs > REFUSED_MS;
+      const isHopeless = clock.monotonicMs() - firstAskedMs > REFUSED_MS;
       return isHopeless && !isAborted(signal) ? "the other checkers did not sign it" : undefined;
     }
     this.#measure("signatures", askedMs);
 
     const submittedMs = clock.monotonicMs();
-    const refusal = await this.#submit(
-      Entry.encode({ ...entry, signatures: [...entry.signatures, ...others] }),
-      signal,
-    );
-    if (refusal !== undefined) return refusal;
+    const entry = { ...request, signatures: [...request.signatures, ...others] };
+    const { layout } = entry;
+    const entries: readonly Entry.Entry[] = layout === undefined ? [entry] : split(entry, layout);
+    const refusal = await this.#submitter.submit(entries.map(Entry.encode), signal);
+    if (refusal !== undefined) {
+      // In format 2, the next attempt uses the limit that the node has named.
+      return layout ? this.#pause(signal, refusal) : `it is too large for Crema (${refusal}): ${FORMAT_REMEDY}`;
+    }
+    // The entries are final. The signal aborts as soon as this sidecar has read them, unless a late part has replaced them.
+    if (layout === undefined || entries.length === 1) await aborted(signal);
+    else {
+      const id = assemblyId(chain, entry, place);
+      await confirmed.until(() => {
+        const held = confirmed.state.assemblies.get(place);
+        return held !== undefined && held.id !== id && held.round >= layout.round;
+      }, signal);
+      if (!isAborted(signal)) return this.#pause(signal, "another block with this sidecar's key replaced its parts");
+    }
     this.#measure("confirmation", submittedMs);
     return undefined;
   }
@@ -182,36 +277,8 @@ export class Offers {
     return undefined;
   }
 
-  /**
-   * Submits until the signal aborts, because a node can lose the entry. Resolves to the reason if the entry can never be
-   * accepted.
-   */
-  async #submit(entry: Uint8Array, signal: AbortSignal): Promise<string | undefined> {
-    const { client, chain, obstacles, metrics, clock, logger } = this.#ports;
-    const onFailure = (error: unknown): void => {
-      logger.warn("Crema did not accept the block; retrying", { error });
-      metrics.notTaken.inc();
-      obstacles.notConfirmed(`Crema did not accept it: ${messageOf(error)}`);
-    };
-    const backoff = { firstMs: RETRY_MS, maxMs: RETRY_MS };
-    try {
-      await retryUntilAborted({ clock, signal, backoff, isTransient: (error) => !isTooLarge(error), onFailure }, () =>
-        client.submit(chain.namespace, entry, { signal, timeoutMs: SUBMISSION_MS }),
-      );
-    } catch (error) {
-      if (!isTooLarge(error)) throw error;
-      return `it is too large for Crema: ${error.problem.detail}`;
-    }
-    // The entry is final. The signal aborts as soon as this sidecar has read it.
-    return aborted(signal);
-  }
-
   #measure(step: "check" | "signatures" | "confirmation", sinceMs: number): void {
     const { metrics, clock } = this.#ports;
     metrics.stepSeconds.observe({ step }, (clock.monotonicMs() - sinceMs) / 1_000);
   }
-}
-
-function isTooLarge(error: unknown): error is ProblemError {
-  return error instanceof ProblemError && error.code === "transaction-too-large";
 }

@@ -15,8 +15,15 @@ export async function runSidecar(config: SidecarConfig, log: Logger, stop: Abort
   const ended = new AbortController();
   const signal = AbortSignal.any([stop, ended.signal]);
   const sidecar = new Sidecar(resources, signal);
-  const conductor = createConductor({ sidecar, status: new Status(sidecar, resources), metrics, logger });
-  const peerServer = await createPeerServer(sidecar);
+  const conductor = createConductor({
+    sidecar,
+    departure: resources.departure,
+    status: new Status(sidecar, resources),
+    metrics,
+    logger,
+  });
+  const peerServer = await createPeerServer(sidecar, resources.answers);
+  resources.flashblocks?.addPeerRoute(peerServer);
   try {
     const { rpcHost, rpcPort, peerHost, peerPort } = config;
     const forOpNode = await listen(conductor, {
@@ -33,7 +40,7 @@ export async function runSidecar(config: SidecarConfig, log: Logger, stop: Abort
     });
     logger.info("serving", { opNode: forOpNode, checkers: forCheckers });
     resources.watch(signal);
-    await sidecar.run();
+    await Promise.all([sidecar.run(), resources.flashblocks?.run(signal)]);
   } finally {
     // After a failure, the probes would keep the process alive.
     ended.abort();

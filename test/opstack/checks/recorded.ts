@@ -1,7 +1,8 @@
-import { readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
+import { brotliDecompressSync } from "node:zlib";
 
 import type { Hex } from "../../../src/base/codec/hex.ts";
-import type { Rpc } from "../../../src/base/http/rpcClient.ts";
+import { RpcRefusedError, type Rpc } from "../../../src/base/http/rpcClient.ts";
 
 /** A mutable payload in op-node's format. */
 export interface Envelope {
@@ -30,9 +31,26 @@ interface Answer {
   readonly result: unknown;
 }
 
+/** Like op-geth, this refuses a version of `engine_newPayload` that does not suit the block. Every block is valid. */
+function engineAnswer(method: string, [block]: readonly unknown[]): unknown {
+  if (method === "engine_exchangeCapabilities")
+    return [2, 3, 4, 5].map((version) => `engine_newPayloadV${String(version)}`);
+  if (!method.startsWith("engine_newPayload")) return undefined;
+  const isIsthmus = typeof block === "object" && block !== null && "withdrawalsRoot" in block;
+  if (!method.endsWith(isIsthmus ? "V4" : "V3"))
+    throw new RpcRefusedError(method, -38005, "Unsupported fork", undefined);
+  return { status: "VALID", latestValidHash: null, validationError: null };
+}
+
+/** A recording with upgrade transactions is compressed. */
+function textOf(name: string): string {
+  const file = (suffix: string): URL => new URL(`../recorded/${name}${suffix}`, import.meta.url);
+  if (existsSync(file(".jsonl"))) return readFileSync(file(".jsonl"), "utf8");
+  return brotliDecompressSync(readFileSync(file(".jsonl.br"))).toString("utf8");
+}
+
 export function readRecording(name: string): Recording {
-  const text = readFileSync(new URL(`../recorded/${name}.jsonl`, import.meta.url), "utf8");
-  const lines = text
+  const lines = textOf(name)
     .trimEnd()
     .split("\n")
     .map((line) => JSON.parse(line) as Answer | { payload: Envelope });
@@ -51,9 +69,7 @@ export function readRecording(name: string): Recording {
     numbers: [...payloads.keys()],
     node: (to, change = (_method, _params, recorded) => recorded) => ({
       call: async (method, params) => {
-        const recorded = method.startsWith("engine_newPayload")
-          ? { status: "VALID", latestValidHash: null, validationError: null }
-          : structuredClone(answers.get(key(to, method, params)));
+        const recorded = engineAnswer(method, params) ?? structuredClone(answers.get(key(to, method, params)));
         const answer = await change(method, params, recorded);
         if (answer === undefined) throw new Error(`${to} has no answer to ${method} ${JSON.stringify(params)}`);
         return answer;

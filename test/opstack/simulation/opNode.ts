@@ -2,7 +2,9 @@ import { toHex, type Hex } from "../../../src/base/codec/hex.ts";
 import { keccakHash, type Hash } from "../../../src/base/crypto/hash.ts";
 import { expectPresent } from "../../../src/base/runtime/assert.ts";
 import { sleep, type Clock } from "../../../src/base/runtime/clock.ts";
+import { hashOf } from "../../../src/opstack/blockHash.ts";
 import { parsePayload, type Payload } from "../../../src/opstack/payload.ts";
+import { fitsOpNode } from "../../../src/opstack/sidecar/delivery.ts";
 import type { OpNode, SyncStatus } from "../../../src/opstack/sidecar/opNode.ts";
 
 /** A block's contents, apart from its position in the chain. */
@@ -25,13 +27,21 @@ export function payloadOf(number: bigint, parent: Hash, { transactions, timestam
     timestamp: hexOf(timestamp),
     gasLimit: "0x1c9c380",
     extraData: "0x",
+    stateRoot: ZERO,
+    receiptsRoot: ZERO,
+    logsBloom: "0x",
+    gasUsed: "0x0",
+    baseFeePerGas: "0x1",
+    blobGasUsed: "0x0",
+    excessBlobGas: "0x0",
     transactions: ["0x7e", ...transactions],
   };
-  const blockHash = keccakHash(new TextEncoder().encode(JSON.stringify(payload)));
-  return expectPresent(
-    parsePayload({ parentBeaconBlockRoot: ZERO, executionPayload: { ...payload, blockHash } }),
-    "a payload",
-  );
+  const named = (blockHash: string | undefined): Payload =>
+    expectPresent(
+      parsePayload({ parentBeaconBlockRoot: ZERO, executionPayload: { ...payload, blockHash } }),
+      "a payload",
+    );
+  return named(hashOf(named(ZERO)));
 }
 
 /** The chain's genesis time, in seconds. */
@@ -46,7 +56,7 @@ export interface OpNodeOptions {
   /** `--conductor.rpc-timeout`. */
   readonly conductorTimeoutMs: number;
   /** Transactions for the next block. */
-  readonly pool: () => readonly Hex[];
+  readonly pool: (number: bigint) => readonly Hex[];
   /** Commits a block to the conductor. Rejects unless the block is confirmed. */
   readonly commit: (payload: Payload) => Promise<void>;
   readonly mayStart: () => boolean;
@@ -76,6 +86,12 @@ export class OpNodeDouble implements OpNode {
   #sealed: Hash | undefined;
   /** Makes the sequencer stall without reporting an error. */
   isSilent = false;
+  /** False while op-node runs without the `--conductor` flags. */
+  hasConductor = true;
+  /** The execution client's chain after its head was set from outside, oldest first. op-node notices it at a reset. */
+  engineChain: readonly Payload[] = [];
+  /** Builds a new block after a failed commit, instead of offering the same one again. */
+  rebuildsAfterFailure = false;
 
   constructor(options: OpNodeOptions) {
     this.#options = options;
@@ -86,6 +102,10 @@ export class OpNodeDouble implements OpNode {
 
   get head(): Payload {
     return this.#head;
+  }
+
+  blockWith(hash: Hash): Payload | undefined {
+    return [...this.#blocks.values()].findLast((block) => block.hash === hash);
   }
 
   blockAt(number: bigint): Payload | undefined {
@@ -111,6 +131,7 @@ export class OpNodeDouble implements OpNode {
 
   post(payload: Payload): Promise<void> {
     if (!this.#isRunning) return Promise.reject(new Error("no answer"));
+    if (!fitsOpNode(payload)) return Promise.reject(new Error("content length too large"));
     const { number } = payload;
     if (number > this.#head.number && this.#queue.size < QUEUE_MAX) this.#queue.set(number, payload);
     for (;;) {
@@ -124,6 +145,12 @@ export class OpNodeDouble implements OpNode {
     this.#head = payload;
     this.#blocks.set(payload.number, payload);
     for (const number of this.#queue.keys()) if (number <= payload.number) this.#queue.delete(number);
+  }
+
+  reset(): Promise<void> {
+    for (const payload of this.engineChain) this.#adopt(payload);
+    this.engineChain = [];
+    return Promise.resolve();
   }
 
   isSequencing(): Promise<boolean> {
@@ -142,8 +169,9 @@ export class OpNodeDouble implements OpNode {
 
   stopSequencer(): Promise<void> {
     if (!this.#isActive) return Promise.reject(new Error("sequencer not running"));
-    // The real one waits here until its own last block is the head.
-    if (this.#sealed !== undefined && this.#sealed !== this.#head.hash) return Promise.reject(new Error("no answer"));
+    // The real one waits here until its own last block is the head, unless it is told that it is not the leader.
+    const isWaiting = this.#options.mayStart() && this.#sealed !== undefined && this.#sealed !== this.#head.hash;
+    if (isWaiting) return Promise.reject(new Error("no answer"));
     this.#isActive = false;
     return Promise.resolve();
   }
@@ -176,7 +204,9 @@ export class OpNodeDouble implements OpNode {
       const timestamp = parent.timestamp + BigInt(blockTimeMs / 1_000);
       await sleep(clock, Math.max(10, Number(timestamp) * 1_000 - SEALING_MS - clock.wallMs()));
       if (!this.#isActive || this.isSilent || this.#head !== parent) continue;
-      const payload = spoil(payloadOf(parent.number + 1n, parent.hash, { transactions: pool(), timestamp }));
+      const payload = spoil(
+        payloadOf(parent.number + 1n, parent.hash, { transactions: pool(parent.number + 1n), timestamp }),
+      );
       const isWanted = (): boolean => this.#isActive && this.#head.number < payload.number;
       while (isWanted()) {
         if (await this.#commit(payload)) {
@@ -185,6 +215,7 @@ export class OpNodeDouble implements OpNode {
           break;
         }
         await sleep(clock, BACK_OFF_MS);
+        if (this.rebuildsAfterFailure) break;
       }
     }
   }
@@ -192,6 +223,7 @@ export class OpNodeDouble implements OpNode {
   /** Two attempts within one time limit. */
   async #commit(payload: Payload): Promise<boolean> {
     const { clock, conductorTimeoutMs, commit } = this.#options;
+    if (!this.hasConductor) return true;
     const attempts = async (): Promise<boolean> => {
       for (let left = 2; left > 0; left--) {
         const isConfirmed = await commit(payload).then(
