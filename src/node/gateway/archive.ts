@@ -283,6 +283,19 @@ export class Archive {
     return undefined;
   }
 
+  /**
+   * Looks up a batch, whose hashes lie in `leaves` one after the other. Returns the location of each transaction that
+   * is final, by its position in the batch.
+   */
+  placesOf(batch: readonly { readonly namespace: NamespaceId }[], leaves: Uint8Array): ReadonlyMap<number, Place> {
+    const places = new Map<number, Place>();
+    for (const [i, { namespace }] of batch.entries()) {
+      const place = this.placeOf(namespace, hashFromBytes(leaves.subarray(32 * i, 32 * i + 32)));
+      if (place !== undefined) places.set(i, place);
+    }
+    return places;
+  }
+
   /** Returns the first and last blocks at or above `from` that contain transactions for a namespace. */
   extentOf(namespace: NamespaceId, from: Height): Extent | undefined {
     const generations = Array.from(

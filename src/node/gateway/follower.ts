@@ -31,10 +31,18 @@ export interface FollowerPorts {
   readonly limits: BlockLimits;
 }
 
+/** A change to the archive, which queries already reflect. */
+export type ChainChange =
+  /** `contents` is undefined if the payload was pruned, or could not be restored. */
+  | { readonly kind: "block"; readonly header: Header.Header; readonly contents: Payload.Contents | undefined }
+  /** RESUME-7: only the first `size` blocks are still final. */
+  | { readonly kind: "rollback"; readonly size: bigint };
+
 /** Copies new blocks from the node to the archive. */
 export class Follower {
   readonly #ports: FollowerPorts;
   readonly #listeners = new Set<(height: Height) => void>();
+  readonly #watchers = new Set<(change: ChainChange) => void>();
   #latest: NodeUpdate;
   #heardMs: number;
   #isStopped = false;
@@ -116,6 +124,21 @@ export class Follower {
     return () => void this.#listeners.delete(listener);
   }
 
+  /** Calls `watcher` for every block and every rollback, in order. Returns an unsubscribe function. */
+  watch(watcher: (change: ChainChange) => void): () => void {
+    this.#watchers.add(watcher);
+    return () => void this.#watchers.delete(watcher);
+  }
+
+  #announce(change: ChainChange): void {
+    for (const watcher of [...this.#watchers]) watcher(change);
+  }
+
+  #rollBack(size: bigint): void {
+    this.#ports.archive.truncate(size);
+    this.#announce({ kind: "rollback", size });
+  }
+
   /** Runs until `stop`. Rejects when the node or the archive fails before that. */
   async run(): Promise<void> {
     try {
@@ -132,7 +155,7 @@ export class Follower {
     while (!this.#isStopped) {
       archive.saveEvidence(this.#latest.evidence);
       const isJoined = await this.#take(this.#latest);
-      if (!isJoined) archive.truncate(archive.size > step ? archive.size - step : 0n);
+      if (!isJoined) this.#rollBack(archive.size > step ? archive.size - step : 0n);
       step = isJoined ? 1n : step * 2n;
       this.#latest = await node.poll(Height(archive.size), archive.evidenceCount);
       this.#heardMs = clock.monotonicMs();
@@ -147,7 +170,7 @@ export class Follower {
   async #take({ blocks, certificates, contents, status }: NodeUpdate): Promise<boolean> {
     const { archive } = this.#ports;
     // The chain was resumed from an earlier block.
-    if (blocks.length === 0 && status.height + 1n < archive.size) archive.truncate(status.height + 1n);
+    if (blocks.length === 0 && status.height + 1n < archive.size) this.#rollBack(status.height + 1n);
     const fresh = blocks.filter(({ header }) => !this.#isKnown(header));
     const [first] = fresh;
     if (first === undefined) return true;
@@ -156,7 +179,7 @@ export class Follower {
     if (height > archive.size) return true;
     const before = height === 0n ? undefined : archive.blockAt(Height(height - 1n));
     if (height > 0n && (before === undefined || Header.hash(before.header) !== parent)) return false;
-    if (height < archive.size) archive.truncate(height);
+    if (height < archive.size) this.#rollBack(height);
     const archived: ArchivedBlock[] = [];
     const nowMs = this.#ports.clock.wallMs();
     for (const block of fresh) {
@@ -172,6 +195,7 @@ export class Follower {
       archived.push({ ...described, ...(isTimed && { finalMs }) });
     }
     await archive.append(archived, certificates);
+    for (const block of archived) this.#announce({ kind: "block", header: block.header, contents: block.contents });
     archive.prune(status.oldestHeight);
     const tip = expectPresent(archive.tip, "the block that was appended").header;
     for (const listener of [...this.#listeners]) listener(tip.height);
