@@ -29,6 +29,7 @@ export async function takeLeases(
   provider: RpcProvider,
   book: AddressBook,
   namespaces: readonly NamespaceId[],
+  bytesPerSecond = BYTES_PER_SECOND,
 ): Promise<LocalLease[]> {
   if (namespaces.length === 0) return [];
   const bank = await provider.getSigner(0);
@@ -41,9 +42,9 @@ export async function takeLeases(
   for (const namespace of namespaces) {
     const seed = systemRandom.bytes(32);
     const days = [first, first + DAYS] as const;
-    const cost = await contract.quote(BYTES_PER_SECOND, ...days);
+    const cost = await contract.quote(bytesPerSecond, ...days);
     await mined(token.mint(await bank.getAddress(), cost));
-    const terms = [namespace, submitterOf(seed), BYTES_PER_SECOND, ...days, cost] as const;
+    const terms = [namespace, submitterOf(seed), bytesPerSecond, ...days, cost] as const;
     const id = await contract.lease.staticCall(...terms);
     await mined(contract.lease(...terms));
     taken.push({ id, namespace, seed });

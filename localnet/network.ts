@@ -12,7 +12,7 @@ import { l1Committees } from "../src/sdk/l1/l1Committees.ts";
 import type { NetworkFile } from "../src/sdk/networkFile.ts";
 import { leaseWithKey } from "../src/sdk/transactions/lease.ts";
 import { keepState } from "./anvil.ts";
-import { deployContracts } from "./deployment.ts";
+import { contractSettings, deployContracts } from "./deployment.ts";
 import type { DevChain } from "./devChain.ts";
 import { startL1, type L1Node } from "./l1Node.ts";
 import { writeCluster, type Layout } from "./layout.ts";
@@ -74,6 +74,8 @@ export interface BringUp {
   readonly savesL1?: boolean;
   /** The namespaces to lease bandwidth for. `LocalNetwork.client` uses these leases. */
   readonly leasedNamespaces?: readonly NamespaceId[];
+  /** The bytes per second of each of these leases, given the capacity that is for sale. The default is 100 kB/s. */
+  readonly leasedShare?: (capacity: bigint) => bigint;
   /** Called once committee 1 is final on L1 but before any validator starts, so it can populate data directories. */
   readonly onPrepared?: (
     prepared: Pick<LocalNetwork, "layout" | "cluster" | "book" | "l1" | "validators" | "relayer">,
@@ -177,7 +179,8 @@ async function deployAndLease(setup: BringUp, { client, chain }: L1Node): Promis
   progress.step("deploying the contracts");
   await deployContracts(layout, client, (text) => progress.event("l1", text));
   const namespaces = options.geth === undefined ? leasedNamespaces : [];
-  const leases = await takeLeases(client.provider, readAddressBook(layout.addressBook), namespaces);
+  const rate = setup.leasedShare?.(BigInt(contractSettings(layout).parameters.leases.capacity));
+  const leases = await takeLeases(client.provider, readAddressBook(layout.addressBook), namespaces, rate);
   await chain.skip(SECONDS_PER_DAY);
   return leases;
 }

@@ -3,7 +3,11 @@ import { Command } from "commander";
 const program = new Command("bench").description("runs a benchmark, and prints a JSON report as its last line");
 for (const [name, description] of [
   ["submit", "latency from a user's submission to verified finality"],
+  ["compare", "Crema and CometBFT back to back, under the same loads"],
+  ["cometbft", "CometBFT alone, under the loads of `submit`"],
+  ["start", "how long `npm start` takes to reach its first block"],
   ["consensus", "throughput and finality of validators in separate processes"],
+  ["committee", "CPU time per block of one validator in a large committee"],
   ["swap", "latency from a taker's signature until a swap is decided, and until it is paid"],
   ["wan", "finality across five regions, in virtual time"],
   ["join", "how long a new node takes to sync a long chain"],

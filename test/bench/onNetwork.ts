@@ -1,3 +1,5 @@
+import { rmSync } from "node:fs";
+
 import { createLayout } from "../../localnet/layout.ts";
 import { localClusterConfig } from "../../localnet/localCluster.ts";
 import { bringUp, type BringUp, type LocalNetwork } from "../../localnet/network.ts";
@@ -17,7 +19,7 @@ export const UNLIMITED: Partial<ClusterConfig> = {
   limits: { ...localClusterConfig(1, EPOCH_BLOCKS).limits, payloadBytesMax: 8 * 1024 * 1024 },
 };
 
-interface Run extends Pick<BringUp, "leasedNamespaces"> {
+interface Run extends Pick<BringUp, "leasedNamespaces" | "leasedShare"> {
   readonly validators: number;
   readonly seconds: number;
   readonly clusterChanges: Partial<ClusterConfig>;
@@ -25,7 +27,7 @@ interface Run extends Pick<BringUp, "leasedNamespaces"> {
 
 /** Starts a local network, prints the result of `measure` as JSON if there is one, and exits. */
 export function onNetwork(
-  { validators, seconds, clusterChanges, leasedNamespaces = [] }: Run,
+  { validators, seconds, clusterChanges, leasedNamespaces = [], leasedShare }: Run,
   measure: (network: LocalNetwork, control: AbortController) => Promise<object | undefined>,
 ): Promise<never> {
   return withProcesses(validators, seconds, async (common, control) => {
@@ -36,6 +38,7 @@ export function onNetwork(
       savesL1: false,
       clusterChanges,
       leasedNamespaces,
+      ...(leasedShare && { leasedShare }),
     });
     await Promise.all(network.validators.map(({ apiUrl }) => untilReady(apiUrl, control.signal)));
     common.progress.step();
@@ -81,6 +84,8 @@ export async function withProcesses(
     const result = await Promise.race([work(common, control), interrupted]);
     control.abort();
     await processes.stopAll();
+    // A run can leave gigabytes behind. After a failure, the logs are worth keeping.
+    if (process.exitCode === undefined) rmSync(common.layout.dataDir, { recursive: true, force: true });
     if (result !== undefined) console.log(JSON.stringify(result));
   } catch (error) {
     await processes.stopAll();

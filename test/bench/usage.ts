@@ -1,5 +1,5 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { constants, getPriority, setPriority } from "node:os";
+import { constants, cpus, getPriority, setPriority } from "node:os";
 
 import type { LocalNetwork } from "../../localnet/network.ts";
 
@@ -25,8 +25,47 @@ export function usageOf({ validators }: Pick<LocalNetwork, "validators">): reado
   });
 }
 
-export function cpuSecondsOf(network: Pick<LocalNetwork, "validators">): number {
-  return usageOf(network).reduce((sum, { cpuSeconds }) => sum + cpuSeconds, 0);
+/** The CPU time of one process, without its children. */
+export function cpuSecondsOf(pid: number): number {
+  return readProcess(String(pid))[0]?.cpuSeconds ?? 0;
+}
+
+/** How many cores each part kept busy. `others` is the rest of the machine, so it shows whether a run was disturbed. */
+export interface Cores {
+  readonly validators: number;
+  readonly gateways: number;
+  readonly client: number;
+  readonly others: number;
+}
+
+/** Returns a function that tells the CPU use since this call. A validator leads its group, and its gateway is in it. */
+export function startMeter(groups: readonly number[]): () => Cores {
+  const read = () => {
+    const own = readProcesses().filter(({ group }) => groups.includes(group));
+    const sum = (isLeader: boolean): number =>
+      own.reduce((total, { pid, group, cpuSeconds }) => total + ((pid === group) === isLeader ? cpuSeconds : 0), 0);
+    const { user, system } = process.cpuUsage();
+    const [validators, gateways, client] = [sum(true), sum(false), (user + system) / 1e6];
+    const busy = cpus().reduce((total, { times }) => total + times.user + times.nice + times.sys, 0) / 1_000;
+    return { validators, gateways, client, others: busy - validators - gateways - client, atMs: performance.now() };
+  };
+  const before = read();
+  return () => {
+    const after = read();
+    const cores = (part: keyof Cores): number =>
+      Math.max(0, Math.round(((after[part] - before[part]) * 100_000) / (after.atMs - before.atMs)) / 100);
+    return {
+      validators: cores("validators"),
+      gateways: cores("gateways"),
+      client: cores("client"),
+      others: cores("others"),
+    };
+  };
+}
+
+/** The processes in a group, which for a validator are itself and its gateway. */
+export function membersOf(leader: number): readonly number[] {
+  return readProcesses().flatMap(({ pid, group }) => (group === leader ? [pid] : []));
 }
 
 /** Lowers the validators' priority, so that this process runs as if it had its own machine. */
