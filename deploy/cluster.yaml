@@ -17,7 +17,7 @@ voteWindow: 64
 
 inlineTotalBytesMax: 786432 # a leader sends shards if whole copies for everyone would exceed this
 shards: [] # one for each member
-freeBytesPerSecond: 800000 # for all traffic without a lease: a quarter of the leases' capacity
+freeBytesPerSecond: 2500000 # for all traffic without a lease: a quarter of the leases' capacity
 limits: # of one block
   transactionBytesMax: 2097152 # 2 MiB, including an envelope of 1 byte, or 81 with a lease
   transactionsMax: 10000

@@ -374,12 +374,12 @@ groups:
           runbook_url: http://127.0.0.1:8080/runbook/CremaDeploymentEnding
       - alert: CremaStoreGrowing
         expr: >-
-          sum by (instance) (deriv(crema_store_bytes[6h])) * 86400 > 5e10
+          sum by (instance) (deriv(crema_store_bytes[6h])) * 86400 > 2.5e11
         for: 30m
         labels:
           severity: warning
         annotations:
-          summary: "the store is growing by more than 50 GB a day"
+          summary: "the store is growing by more than 250 GB a day"
           runbook_url: http://127.0.0.1:8080/runbook/CremaStoreGrowing
   - name: crema-op-sidecar
     rules:

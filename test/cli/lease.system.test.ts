@@ -106,8 +106,8 @@ describe("crema lease", { timeout: 90_000 }, () => {
     const { terms } = await buy("no.json", "--dry-run");
     expect(record.parse(terms)["ATTENTION"]).toContain("you already have lease 1");
     await expect(buy("no.json", "--max-cost", "1")).rejects.toThrow(/--max-cost is 1 DEVCREMA/);
-    await expect(buy("no.json", "--rate", "3199")).rejects.toThrow(/smallest lease is 3,200/);
-    await expect(buy("no.json", "--rate", "3190000")).rejects.toThrow(/only 3,189,999 bytes per second are left/);
+    await expect(buy("no.json", "--rate", "9999")).rejects.toThrow(/smallest lease is 10,000/);
+    await expect(buy("no.json", "--rate", "9990000")).rejects.toThrow(/only 9,989,999 bytes per second are left/);
     await expect(buy("no.json", "--from", "2020-01-01")).rejects.toThrow(/tomorrow at the earliest/);
     await expect(buy("no.json", ...keyOf(await l1.stakers.fundedWallet()))).rejects.toThrow(/but 0x\w+ has 0 DEVCREMA/);
     await expect(buy("missing/no.json")).rejects.toThrow(/cannot write/);

@@ -72,7 +72,7 @@ beforeAll(async () => {
   await done(stakeTable.transferTicket(2, staker.address));
   await done(stakeTable.reward([1], [parseEther("30")]));
   const tomorrow = Math.floor(systemClock.wallMs() / 86_400_000) + 2;
-  await done(leasesAt(book.leases, deployer).lease(7, ZeroHash, 5_000, tomorrow, tomorrow, parseEther("1000")));
+  await done(leasesAt(book.leases, deployer).lease(7, ZeroHash, 10_000, tomorrow, tomorrow, parseEther("1000")));
   await anvil.rpc("evm_increaseTime", [60]);
   await anvil.mine(3);
   oldest = await anvil.provider.getBlockNumber();

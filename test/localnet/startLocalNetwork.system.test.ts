@@ -89,7 +89,7 @@ describe("two networks at once", { timeout: TIMEOUT_MS }, () => {
     await mined(developmentTokenAt(network.token, wallet).approve(network.leases, MaxUint256));
     const seed = systemRandom.bytes(32);
     const first = Math.floor(((await l1.provider.getBlock("latest"))?.timestamp ?? 0) / SECONDS_PER_DAY) + 1;
-    const terms = [namespace, submitterOf(seed), 3_200, first, first + 1, MaxUint256] as const;
+    const terms = [namespace, submitterOf(seed), 10_000, first, first + 1, MaxUint256] as const;
     const leases = leasesAt(network.leases, wallet);
     const id = await leases.lease.staticCall(...terms);
     await mined(leases.lease(...terms));
