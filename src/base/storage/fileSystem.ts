@@ -34,6 +34,8 @@ export function fileSystemError(path: string, error: unknown): FileSystemError {
 export interface FileHandle {
   /** Writes all of `bytes`. They are durable only after `sync`. */
   write(bytes: Uint8Array, position: number): Promise<void>;
+  /** Like `write` of the parts joined together, but without copying them. Use it through `writeParts`. */
+  writev?(parts: readonly Uint8Array[], position: number): Promise<void>;
   /** Reads `length` bytes, or fewer at the end of the file. */
   read(position: number, length: number): Promise<Uint8Array>;
   size(): Promise<number>;
@@ -41,6 +43,11 @@ export interface FileHandle {
   /** Makes content and size durable. After a rejection, the state of the file is unknown. */
   sync(): Promise<void>;
   close(): Promise<void>;
+}
+
+/** Writes several arrays one after another, as a single write. */
+export function writeParts(file: FileHandle, parts: readonly Uint8Array[], position: number): Promise<void> {
+  return file.writev?.(parts, position) ?? file.write(Buffer.concat(parts), position);
 }
 
 export type Unlock = () => Promise<void>;

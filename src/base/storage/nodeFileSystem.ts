@@ -41,6 +41,16 @@ async function openFile(path: string, mode: OpenMode): Promise<FileHandle> {
           written += result.bytesWritten;
         }
       }),
+    writev: (parts, position) =>
+      attempt(path, async () => {
+        const length = parts.reduce((sum, part) => sum + part.length, 0);
+        let { bytesWritten: written } = await file.writev([...parts], position);
+        // A short write is rare, and usually means that the next one reports a full disk.
+        while (written < length) {
+          written += (await file.write(Buffer.concat(parts), written, length - written, position + written))
+            .bytesWritten;
+        }
+      }),
     read: (position, length) =>
       attempt(path, async () => {
         const out = Buffer.allocUnsafe(length);

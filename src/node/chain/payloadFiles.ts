@@ -3,7 +3,7 @@ import { crc32 } from "node:zlib";
 import { decodeAll } from "../../base/codec/reader.ts";
 import { Writer } from "../../base/codec/writer.ts";
 import { hashBytes, hashFromBytes, type Hash } from "../../base/crypto/hash.ts";
-import { FileSystemError, type FileHandle, type FileSystem } from "../../base/storage/fileSystem.ts";
+import { FileSystemError, writeParts, type FileHandle, type FileSystem } from "../../base/storage/fileSystem.ts";
 import { PAYLOAD_BYTES_LIMIT } from "../../protocol/ClusterConfig.ts";
 import * as Header from "../../protocol/Header.ts";
 import { EMPTY_NAMESPACES } from "../../protocol/NamespaceTable.ts";
@@ -188,8 +188,8 @@ class Appender implements PayloadFiles {
     if (this.#end.offset >= this.#fileBytes) await this.#leaveFile();
     this.#file ??= await this.#createFile();
     const { file, offset } = this.#end;
-    const bytes = Buffer.concat(batch.flatMap(({ header, payload }) => [header, payload]));
-    await this.#file.write(bytes, offset);
+    const parts = batch.flatMap(({ header, payload }) => [header, payload]);
+    await writeParts(this.#file, parts, offset);
     await this.#file.sync();
     let at = offset;
     for (const { payload, saved } of batch) {

@@ -60,6 +60,8 @@ export interface ConnectionOptions {
 
 /** The limit on bytes buffered in the socket, where more urgent messages can no longer overtake them. */
 const SOCKET_BYTES_MAX = 4 * FRAGMENT_BYTES;
+/** Up to this length, copying a fragment behind its header is cheaper than writing the two separately. */
+const JOINED_BYTES_MAX = 2_048;
 /** How long `rest` stops reading. */
 const REST_MS = 20;
 /** How long a connection stops reading from a peer that has sent too many frames. */
@@ -318,6 +320,10 @@ export class Connection {
     while (this.#socket.writableLength < SOCKET_BYTES_MAX) {
       const fragment = queue.take(FRAGMENT_BYTES);
       if (fragment === undefined) return;
+      if (fragment.bytes.length <= JOINED_BYTES_MAX) {
+        this.#socket.write(Buffer.concat([encodeFragmentHeader(fragment), fragment.bytes]), this.#onWritten);
+        continue;
+      }
       this.#socket.cork();
       this.#socket.write(encodeFragmentHeader(fragment));
       this.#socket.write(fragment.bytes, this.#onWritten);

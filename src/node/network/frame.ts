@@ -158,7 +158,15 @@ export class FrameParser {
         if (this.#headerFilled < FRAME_HEADER_BYTES) return undefined;
         const length = this.#header.readUInt32BE(0);
         if (length > FRAME_BODY_BYTES_MAX) return "oversize";
-        // Not a Buffer, whose `slice` would not copy.
+        // Neither body is a Buffer, whose `slice` would not copy. A view keeps its whole chunk in memory, and queues
+        // count only the bytes of the view, so a small part of a chunk is copied.
+        if (length <= chunk.length - at && 2 * length >= chunk.buffer.byteLength) {
+          const body = new Uint8Array(chunk.buffer, chunk.byteOffset + at, length);
+          at += length;
+          this.#headerFilled = 0;
+          if (onFrame({ type: this.#header.readUInt8(4), body })) continue;
+          return undefined;
+        }
         this.#body = new Uint8Array(length);
         this.#bodyFilled = 0;
       }
