@@ -53,11 +53,13 @@ function operations(record: ProtectionRecord, options: LocalSignerOptions): Omit
     sign: async (message) => {
       const refused = refusal(state, message);
       if (refused !== undefined) return { ok: false, refusal: refused };
-      // SIGN-1: the message is recorded synchronously, and is durable before it is signed. A message that is already
-      // recorded may not have been flushed yet.
-      if (mayHaveSigned(state, message)) await record.sync();
-      else await record.add(message);
-      return { ok: true, signature: options.bls.sign(options.secretKey, digest(message)) };
+      // SIGN-1: the message is recorded synchronously, and is durable before its signature is released. A message that is
+      // already recorded may not have been flushed yet.
+      const recorded = mayHaveSigned(state, message) ? record.sync() : record.add(message);
+      // The write starts in the microtask before this one, so the signature is computed while the disk works.
+      const signing = Promise.resolve().then(() => options.bls.sign(options.secretKey, digest(message)));
+      const [signature] = await Promise.all([signing, recorded]);
+      return { ok: true, signature };
     },
     signUpgrade: (upgrade) => consent(Upgrade.digest(upgrade, options.domain)),
     signRetirement: (retire) => consent(Retire.digest(retire, options.domain)),
