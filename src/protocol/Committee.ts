@@ -3,7 +3,7 @@ import { bytesToNumberBE, numberToBytesBE } from "@noble/curves/utils.js";
 import { keyHash } from "../base/crypto/bls.ts";
 import { hashBytes, hashFromBytes, keccakHash, type Hash } from "../base/crypto/hash.ts";
 import { wordOf } from "../base/crypto/typedData.ts";
-import { assert } from "../base/runtime/assert.ts";
+import { AssertionError } from "../base/runtime/assert.ts";
 import { ValidatorId, type CommitteeId } from "./scalars.ts";
 
 /** With more seats, a block could need more than 255 shards. */
@@ -98,7 +98,7 @@ export function weightOf(committee: Committee, index: number): bigint {
 
 export function member(committee: Committee, index: number): Member {
   const found = committee.members[index];
-  assert(found !== undefined, `committee ${String(committee.id)} has no index ${String(index)}`);
+  if (found === undefined) throw new AssertionError(`committee ${String(committee.id)} has no index ${String(index)}`);
   return found;
 }
 

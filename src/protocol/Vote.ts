@@ -21,6 +21,8 @@ export interface SignedVote {
   readonly signer: number;
   /** 96 bytes. */
   readonly signature: Uint8Array;
+  /** VOTE-6: the same signature uncompressed, which is faster to aggregate. It is never stored, and never evidence. */
+  readonly point?: Uint8Array;
 }
 
 type BlockMember = "epoch" | "viewNumber" | "block";

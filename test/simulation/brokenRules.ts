@@ -98,8 +98,8 @@ export const BROKEN_RULES: Readonly<Record<string, BrokenRule>> = {
     edits: [
       edit(
         "src/node/engine/inbox/signatureChecks.ts",
-        "const sum = bls.verifiedSum(keys, digest, signatures);",
-        "const sum = bls.aggregate(signatures);",
+        "return bls.verifiedSum(keys, digest, signatures);",
+        "return bls.aggregate(signatures);",
       ),
     ],
   },

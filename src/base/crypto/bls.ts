@@ -1,4 +1,4 @@
-import { bytesToNumberBE } from "@noble/curves/utils.js";
+import { bytesToNumberBE, numberToBytesBE } from "@noble/curves/utils.js";
 
 import { fromHex, toHex, type Hex } from "../codec/hex.ts";
 import { keccakHash, type Hash } from "./hash.ts";
@@ -15,6 +15,8 @@ import { keccakHash, type Hash } from "./hash.ts";
 export const SECRET_KEY_BYTES = 32;
 export const PUBLIC_KEY_BYTES = 96;
 export const SIGNATURE_BYTES = 96;
+/** An uncompressed signature: x.c1 ‖ x.c0 ‖ y.c1 ‖ y.c0. */
+export const POINT_BYTES = 192;
 
 /** All signatures use this tag. The EIP-712 type of the message says what a signature is for. */
 export const DOMAIN_SEPARATION_TAG = "BLS_SIG_BLS12381G2_XMD:SHA-256_SSWU_RO_POP_";
@@ -58,6 +60,11 @@ export interface Bls {
     digest: Uint8Array,
     signatures: readonly Uint8Array[],
   ): Uint8Array | undefined;
+  /**
+   * Uncompresses a signature, or returns undefined if it is not on the curve. An implementation that has this method
+   * also accepts such points in `verifiedSum`, where each saves a square root.
+   */
+  expand?(signature: Uint8Array): Uint8Array | undefined;
   /** Undefined if the signature is invalid. */
   signatureToL1(signature: Uint8Array): SignatureWords | undefined;
 }
@@ -93,6 +100,26 @@ const SIGN = 0x20;
 /** Returns whether the length and the flags are those of a compressed point that is not the identity. */
 export function looksLikeSignature(bytes: Uint8Array): boolean {
   return bytes.length === SIGNATURE_BYTES && ((bytes[0] ?? 0) & (COMPRESSED | INFINITY)) === COMPRESSED;
+}
+
+/** Returns whether the length and the flags are those of an uncompressed point that is not the identity. */
+export function looksLikePoint(bytes: Uint8Array): boolean {
+  return bytes.length === POINT_BYTES && ((bytes[0] ?? 0) & (COMPRESSED | INFINITY | SIGN)) === 0;
+}
+
+const HALF_MODULUS = numberToBytesBE(FIELD_MODULUS / 2n, FIELD_BYTES);
+
+/** Compresses a point without checking it. If the point is on the curve, the result stands for exactly that point. */
+export function compressedSignature(point: Uint8Array): Uint8Array {
+  let at = SIGNATURE_BYTES;
+  while (at < SIGNATURE_BYTES + FIELD_BYTES && point[at] === 0) at++;
+  // The sign is that of y.c1, or that of y.c0 if y.c1 is zero.
+  const from = at < SIGNATURE_BYTES + FIELD_BYTES ? SIGNATURE_BYTES : at;
+  const differs = HALF_MODULUS.findIndex((byte, index) => point[from + index] !== byte);
+  const isLargerRoot = differs !== -1 && (point[from + differs] ?? 0) > (HALF_MODULUS[differs] ?? 0);
+  const out = new Uint8Array(point.subarray(0, SIGNATURE_BYTES));
+  out[0] = (out[0] ?? 0) | COMPRESSED | (isLargerRoot ? SIGN : 0);
+  return out;
 }
 
 /** Compresses a valid public key to 48 bytes, the form that Ethereum's keystores and tools use. */

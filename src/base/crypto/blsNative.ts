@@ -2,6 +2,7 @@ import type { Signature } from "@chainsafe/blst";
 
 import {
   BlsSecretKeyError,
+  looksLikePoint,
   looksLikeSignature,
   pointToL1,
   PUBLIC_KEY_BYTES,
@@ -58,12 +59,16 @@ export async function createNativeBls(): Promise<Bls> {
       return sum !== undefined && looksLikeSignature(sum) ? sum : undefined;
     },
     verifiedSum: (keys, digest, signatures) => {
-      if (!signatures.every(looksLikeSignature)) return undefined;
+      if (!signatures.every((each) => looksLikePoint(each) || looksLikeSignature(each))) return undefined;
       // Only the aggregate needs a subgroup check. Checking each signature would take four times as long as aggregating
       // them.
       const sum = undefinedIfThrown(() => blst.aggregateSerializedSignatures([...signatures], false));
       return sum !== undefined && isSigned(keys, digest, sum, false) ? sum.toBytes(true) : undefined;
     },
+    expand: (signature) =>
+      looksLikeSignature(signature)
+        ? undefinedIfThrown(() => blst.Signature.fromBytes(signature, false).toBytes(false))
+        : undefined,
     signatureToL1: (signature) => {
       const point = decodeSignature(signature);
       return point === undefined ? undefined : pointToL1(point.toBytes(false));

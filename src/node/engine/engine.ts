@@ -169,7 +169,7 @@ export class RunningEpoch {
     });
     this.#signatures = { members, domain, bls, mesh, driver };
     this.#fetches = new Fetches({ deltaMs, members, driver, inbox: this.#inbox, mesh, fetcher });
-    this.#votes = new Votes({ clock, logger, members, signer, voteLog, mesh, payloads, driver });
+    this.#votes = new Votes({ clock, logger, members, bls, signer, voteLog, mesh, payloads, driver });
     this.#certificates = new Certificates({
       clock,
       deltaMs,

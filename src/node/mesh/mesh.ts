@@ -7,7 +7,16 @@ import type { Transaction } from "../../protocol/Transaction.ts";
 import type { SignedUpgrade } from "../../protocol/Upgrade.ts";
 import { numberOf, type Answer, type Question } from "../chain/question.ts";
 import type { Offence, PeerId, Transport } from "../network/transport.ts";
-import { answeredNumber, decode, encode, priorityOf, typeOf, type EpochMessage, type Message } from "./message.ts";
+import {
+  answeredNumber,
+  decode,
+  encode,
+  olderForm,
+  priorityOf,
+  typeOf,
+  type EpochMessage,
+  type Message,
+} from "./message.ts";
 
 /** The limit on unprocessed bytes from one member. It exceeds the maximum message size. */
 export const BYTES_PER_PEER_MAX = 64 * 1024 * 1024;
@@ -151,14 +160,26 @@ export class Mesh {
   }
 
   send(to: PeerId, message: Message): boolean {
-    return this.#options.transport.send(to, encode(message), priorityOf(message)).accepted;
+    return this.#sender(message)(to);
   }
 
   /** Sends a message to several peers, and skips this node. */
   sendToAll(peers: Iterable<PeerId>, message: Message): void {
+    const send = this.#sender(message);
+    for (const peer of new Set(peers)) if (peer !== this.self) send(peer);
+  }
+
+  /** NET-12: each peer gets a form of the message that it knows. Each form is encoded at most once. */
+  #sender(message: Message): (to: PeerId) => boolean {
     const { transport } = this.#options;
-    const bytes = encode(message);
-    for (const peer of new Set(peers)) if (peer !== transport.self) transport.send(peer, bytes, priorityOf(message));
+    const [bytes, priority, older] = [encode(message), priorityOf(message), olderForm(message)];
+    let olderBytes: Uint8Array | undefined;
+    return (to) => {
+      const result = transport.send(to, bytes, priority);
+      if (result.accepted || result.reason !== "not-understood" || older === undefined) return result.accepted;
+      olderBytes ??= encode(older);
+      return transport.send(to, olderBytes, priority).accepted;
+    };
   }
 
   /** Resolves to undefined when the member disconnects, or when `signal` aborts. */

@@ -1,5 +1,6 @@
 import { decodeAll, DecodeError, type DecodeFault, type Reader } from "../../base/codec/reader.ts";
 import { Writer } from "../../base/codec/writer.ts";
+import { compressedSignature, looksLikePoint, POINT_BYTES } from "../../base/crypto/bls.ts";
 import { unreachable } from "../../base/runtime/assert.ts";
 import * as Certificate from "../../protocol/Certificate.ts";
 import type { BlockLimits } from "../../protocol/ClusterConfig.ts";
@@ -79,7 +80,8 @@ const TYPES = [
   "question",
   "answer",
   "upgrades",
-] as const satisfies readonly Message["type"][];
+  "expanded-vote",
+] as const satisfies readonly (Message["type"] | "expanded-vote")[];
 
 /** This release understands the messages whose first byte is below this number. New types go at the end. */
 export const KINDS = TYPES.length;
@@ -116,14 +118,15 @@ export function priorityOf(message: Message): Priority {
 }
 
 export function encode(message: Message): Uint8Array {
-  const writer = new Writer(SMALL_BYTES + bulkOf(message)).oneOf(TYPES, message.type);
+  const isExpanded = message.type === "vote" && message.signed.point !== undefined;
+  const writer = new Writer(SMALL_BYTES + bulkOf(message)).oneOf(TYPES, isExpanded ? "expanded-vote" : message.type);
   switch (message.type) {
     case "proposal":
       Proposal.write(writer, message.proposal);
       writeBody(writer, message.body);
       break;
     case "vote":
-      Vote.writeSigned(writer, message.signed);
+      writeVote(writer, message.signed);
       writer.optional(message.shards, writeShardSet);
       break;
     case "certificate":
@@ -184,6 +187,28 @@ function bytesOf({ shards }: ShardSet): number {
   return shards.reduce((sum, { bytes }) => sum + SHARD_ROOM_BYTES + bytes.length, 0);
 }
 
+function writeVote(writer: Writer, signed: Vote.SignedVote): void {
+  if (signed.point === undefined) Vote.writeSigned(writer, signed);
+  else {
+    Vote.write(writer, signed.vote);
+    writer.u16(signed.signer).fixed(signed.point, POINT_BYTES);
+  }
+}
+
+/** VOTE-6: the compressed signature is derived here, so a sender cannot make the two forms name different points. */
+function readExpandedVote(reader: Reader): Vote.SignedVote {
+  const [vote, signer, point] = [Vote.read(reader), reader.u16(), reader.fixed(POINT_BYTES)];
+  if (!looksLikePoint(point)) reader.refuse("an uncompressed signature must have no flags");
+  return { vote, signer, signature: compressedSignature(point), point };
+}
+
+/** The form of a message for a peer that does not know its kind, or undefined if there is none. */
+export function olderForm(message: Message): Message | undefined {
+  if (message.type !== "vote" || message.signed.point === undefined) return undefined;
+  const { vote, signer, signature } = message.signed;
+  return { ...message, signed: { vote, signer, signature } };
+}
+
 function writeBody(writer: Writer, body: Body): void {
   writer.oneOf(BODIES, body.kind);
   if (body.kind === "whole") writer.bytes(body.payload);
@@ -206,7 +231,8 @@ export type Decoded =
 
 /** The type of an encoded message. The rest of the bytes may be malformed. */
 export function typeOf(bytes: Uint8Array): Message["type"] | undefined {
-  return TYPES[bytes[0] ?? TYPES.length];
+  const type = TYPES[bytes[0] ?? TYPES.length];
+  return type === "expanded-vote" ? "vote" : type;
 }
 
 /** Reads the request id from an encoded response. */
@@ -229,10 +255,11 @@ function readMessage(reader: Reader, limits: BlockLimits): Message {
   switch (type) {
     case "proposal":
       return { type, proposal: Proposal.read(reader), body: readBody(reader, limits) };
-    case "vote": {
-      const signed = Vote.readSigned(reader);
+    case "vote":
+    case "expanded-vote": {
+      const signed = type === "vote" ? Vote.readSigned(reader) : readExpandedVote(reader);
       const shards = reader.optional((inner) => readShardSet(inner, limits));
-      return { type, signed, ...(shards && { shards }) };
+      return { type: "vote", signed, ...(shards && { shards }) };
     }
     case "certificate": {
       const certificate = Certificate.read(reader);

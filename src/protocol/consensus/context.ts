@@ -17,6 +17,8 @@ export interface Context {
   readonly totalWeight: bigint;
   /** The weight that a certificate needs. */
   readonly quorum: bigint;
+  /** No quorum has fewer members than this. */
+  readonly quorumSeatsMin: number;
   /** The seed for this epoch's leader election. */
   readonly seed: Hash;
   /** The height of the last block in this epoch. */
@@ -36,6 +38,12 @@ export const DEFAULT_TUNING: Tuning = { retryMs: 1_000, standstillMs: 10_000 };
 /** Returns whether the combined weight of these members is a quorum. */
 export function isQuorum({ committee, quorum }: Context, seats: readonly number[]): boolean {
   return seats.reduce((sum, seat) => sum + Committee.weightOf(committee, seat), 0n) >= quorum;
+}
+
+function fewestSeats({ members }: Committee.Committee, quorum: bigint): number {
+  let sum = 0n;
+  const weights = members.map(({ weight }) => weight).sort((a, b) => Number(b - a));
+  return weights.findIndex((weight) => (sum += weight) >= quorum) + 1;
 }
 
 /** `above` is the height of a final block. The epoch begins or continues above it. */
@@ -63,6 +71,7 @@ export function createContext(
     tuning,
     totalWeight,
     quorum: Committee.quorum(totalWeight),
+    quorumSeatsMin: fewestSeats(committee, Committee.quorum(totalWeight)),
     seed: epochSeed(committee.randomness, epoch),
     handoverHeight: Epochs.lastHeightAbove(above, BigInt(config.epochLength)),
   };

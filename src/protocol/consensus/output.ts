@@ -118,7 +118,7 @@ export interface Certify {
   readonly header: Header;
 }
 
-/** Verify these signatures. Those marked `isVerified` are known to be valid. The result is `votes-verified`. */
+/** Verify these signatures. Those marked `isVerified` have passed a check before. The result is `votes-verified`. */
 export interface VerifyVotes {
   readonly type: "verify-votes";
   readonly vote: Vote;
@@ -129,6 +129,8 @@ export interface BufferedVote {
   /** Committee index. */
   readonly signer: number;
   readonly signature: Uint8Array;
+  /** The signature uncompressed, if it arrived that way. */
+  readonly point?: Uint8Array;
   readonly isVerified: boolean;
 }
 

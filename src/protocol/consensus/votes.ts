@@ -55,8 +55,9 @@ function hasCertificate(record: ViewRecord, vote: Vote.Vote): boolean {
 /** VOTE-2: requests signature verification once a quorum has cast this vote, unless a certificate already exists. */
 export function verifyAtQuorum(draft: Draft, vote: Vote.Vote): void {
   const record = recordOf(draft.state, vote.view);
+  if (record.votes[vote.kind].size < draft.context.quorumSeatsMin || hasCertificate(record, vote)) return;
   const group = groupKey(vote);
-  if (hasCertificate(record, vote) || record.votes.verifying.includes(group)) return;
+  if (record.votes.verifying.includes(group)) return;
   const held = votesFor(record, vote);
   const signers = held.map(({ signed }) => signed.signer);
   if (!isQuorum(draft.context, signers)) return;
@@ -65,6 +66,7 @@ export function verifyAtQuorum(draft: Draft, vote: Vote.Vote): void {
   const votes = held.map(({ signed, isVerified }) => ({
     signer: signed.signer,
     signature: signed.signature,
+    ...(signed.point && { point: signed.point }),
     isVerified,
   }));
   emit(draft, { type: "verify-votes", vote, votes });

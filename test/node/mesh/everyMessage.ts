@@ -1,3 +1,4 @@
+import { compressedSignature } from "../../../src/base/crypto/bls.ts";
 import { keccakHash } from "../../../src/base/crypto/hash.ts";
 import type { Answer, Question } from "../../../src/node/chain/question.ts";
 import type { Message } from "../../../src/node/mesh/message.ts";
@@ -21,6 +22,14 @@ export const proposal = { epoch, view, header, parentView: View(8n), leader: 2, 
 const shards = {
   payloadLengthBytes: 10,
   shards: [{ index: 3, bytes: new Uint8Array(5), proof: [new Uint8Array(32)] }],
+};
+
+const point = new Uint8Array(192).fill(7);
+export const expanded = {
+  vote: Vote.notarize(epoch, view, block),
+  signer: 1,
+  signature: compressedSignature(point),
+  point,
 };
 
 export const transaction = { namespace: NamespaceId(4n), envelope: Uint8Array.of(0, 1) };
@@ -63,6 +72,8 @@ export const MESSAGES: readonly Message[] = [
   { type: "proposal", proposal, body: { kind: "shards", shards } },
   { type: "vote", signed: { vote: Vote.notarize(epoch, view, block), signer: 1, signature }, shards },
   { type: "vote", signed: { vote: Vote.nullify(epoch, view), signer: 1, signature } },
+  { type: "vote", signed: expanded, shards },
+  { type: "vote", signed: expanded },
   { type: "certificate", certificate },
   { type: "certificate", certificate, header },
   { type: "transactions", transactions: [transaction] },

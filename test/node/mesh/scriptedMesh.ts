@@ -3,12 +3,13 @@ import { currentThread } from "../../../src/base/runtime/workQueue.ts";
 import type { Question } from "../../../src/node/chain/question.ts";
 import { Mesh, type MeshHandlers } from "../../../src/node/mesh/mesh.ts";
 import { decode, encode, type Message } from "../../../src/node/mesh/message.ts";
-import type {
-  MessageHandler,
-  PeerChangeHandler,
-  PeerId,
-  PeerStatus,
-  Transport,
+import {
+  FIRST_RELEASE,
+  type MessageHandler,
+  type PeerChangeHandler,
+  type PeerId,
+  type PeerStatus,
+  type Transport,
 } from "../../../src/node/network/transport.ts";
 import { config, peerOf } from "../engine/support/fourMembers.ts";
 
@@ -17,6 +18,8 @@ export interface ScriptedMesh {
   readonly mesh: Mesh;
   /** Everything that was sent, in order. */
   readonly sent: { readonly to: PeerId; readonly message: Message }[];
+  /** Add the members that run the first release. */
+  readonly released: Set<PeerId>;
   /** Offences that members were charged with, in order. */
   readonly penalties: string[];
   /** Members from which reading was paused, in order. */
@@ -44,6 +47,7 @@ export function scriptedMesh(handlers: Partial<MeshHandlers> = {}, seats: readon
   let onMessage: MessageHandler = () => undefined;
   let onPeerChange: PeerChangeHandler = () => undefined;
   const connected = new Set(seats.map(peerOf));
+  const released = new Set<PeerId>();
   const sent: ScriptedMesh["sent"] = [];
   const penalties: string[] = [];
   const rested: PeerId[] = [];
@@ -55,6 +59,8 @@ export function scriptedMesh(handlers: Partial<MeshHandlers> = {}, seats: readon
     setPeers: () => undefined,
     send: (to, bytes) => {
       if (!connected.has(to)) return { accepted: false, reason: "not-connected" };
+      if (released.has(to) && (bytes[0] ?? 0) >= FIRST_RELEASE.kinds)
+        return { accepted: false, reason: "not-understood" };
       const decoded = decode(bytes, config.limits);
       if (!decoded.ok) throw new Error("this node sent a malformed message");
       sent.push({ to, message: decoded.message });
@@ -83,6 +89,7 @@ export function scriptedMesh(handlers: Partial<MeshHandlers> = {}, seats: readon
   return {
     mesh,
     sent,
+    released,
     penalties,
     rested,
     failures,

@@ -1,60 +1,77 @@
 import type { Bls } from "../../../base/crypto/bls.ts";
 import * as Committee from "../../../protocol/Committee.ts";
-import type { VerifyConflict, VerifyVotes } from "../../../protocol/consensus/output.ts";
+import type { BufferedVote, VerifyConflict, VerifyVotes } from "../../../protocol/consensus/output.ts";
 import type { Domain } from "../../../protocol/Domain.ts";
 import * as Vote from "../../../protocol/Vote.ts";
 import type { Mesh } from "../../mesh/mesh.ts";
+import type { PeerId } from "../../network/transport.ts";
 import type { Driver } from "../driver.ts";
 import type { Members } from "../members.ts";
 
 export interface SignatureCheckPorts {
   readonly members: Members;
   readonly domain: Domain;
-  readonly bls: Pick<Bls, "verify" | "verifiedSum" | "aggregate">;
+  readonly bls: Pick<Bls, "verify" | "verifiedSum">;
   readonly mesh: Pick<Mesh, "self" | "work" | "penalize">;
   readonly driver: Pick<Driver, "feed">;
 }
 
 /**
- * VOTE-2: verifies all signatures as one aggregate. If that fails, each is verified separately and charged to its voter
- * (VOTE-3).
+ * VOTE-2: verifies all signatures as one aggregate. VOTE-3: if that fails, the invalid ones are found by halving.
  */
 export function verifyVotes(ports: SignatureCheckPorts, { vote, votes }: VerifyVotes): void {
   const { members, domain, bls, mesh, driver } = ports;
-  const keyOf = (signer: number): Uint8Array => Committee.member(members.committee, signer).key;
+  const keyOf = ({ signer }: BufferedVote): Uint8Array => Committee.member(members.committee, signer).key;
+  const peerOf = ({ signer }: BufferedVote): PeerId => members.peers[signer] ?? mesh.self;
   const digest = Vote.digest(vote, domain);
-  const keys = votes.map(({ signer }) => keyOf(signer));
-  const signatures = votes.map(({ signature }) => signature);
-  const sum = bls.verifiedSum(keys, digest, signatures);
-  if (sum !== undefined) {
-    const valid = votes.map(({ signer }) => signer);
-    driver.feed({ type: "votes-verified", vote, valid, invalid: [], aggregate: sum });
+  const sumOf = (group: readonly BufferedVote[]): Uint8Array | undefined => {
+    const keys = group.map(keyOf);
+    const signatures = group.map(({ point, signature }) => point ?? signature);
+    return bls.verifiedSum(keys, digest, signatures);
+  };
+  const conclude = (valid: readonly BufferedVote[], aggregate: Uint8Array | undefined): void => {
+    const invalid = votes.filter((each) => !valid.includes(each));
+    driver.feed({ type: "votes-verified", vote, valid: signersOf(valid), invalid: signersOf(invalid), aggregate });
+  };
+  const all = sumOf(votes);
+  if (all !== undefined) {
+    conclude(votes, all);
     return;
   }
-  const invalid = new Set<number>();
-  const unchecked = votes.filter(({ isVerified }) => !isVerified);
-  let left = unchecked.length;
-  const conclude = (): void => {
-    const valid = votes.filter(({ signer }) => !invalid.has(signer));
-    driver.feed({
-      type: "votes-verified",
-      vote,
-      valid: valid.map(({ signer }) => signer),
-      invalid: [...invalid],
-      aggregate: bls.aggregate(valid.map(({ signature }) => signature)),
+  const invalid = new Set<BufferedVote>();
+  let pending = 0;
+  /** Each check waits for its turn, and is charged to the first voter in it. */
+  const check = (group: readonly BufferedVote[]): void => {
+    const [first] = group;
+    if (first === undefined) return;
+    pending += 1;
+    mesh.work(peerOf(first), "check", 0, () => {
+      if (sumOf(group) === undefined) {
+        if (group.length > 1) halve(group);
+        else {
+          invalid.add(first);
+          mesh.penalize(peerOf(first), "invalid-signature", "vote");
+        }
+      }
+      pending -= 1;
+      if (pending > 0) return;
+      const valid = votes.filter((each) => !invalid.has(each));
+      conclude(valid, valid.length === 0 ? undefined : sumOf(valid));
     });
   };
-  for (const { signer, signature } of unchecked) {
-    const peer = members.peers[signer] ?? mesh.self;
-    mesh.work(peer, "check", 0, () => {
-      if (!bls.verify(keyOf(signer), digest, signature)) {
-        invalid.add(signer);
-        mesh.penalize(peer, "invalid-signature", "vote");
-      }
-      left -= 1;
-      if (left === 0) conclude();
-    });
-  }
+  const halve = (group: readonly BufferedVote[]): void => {
+    const middle = Math.ceil(group.length / 2);
+    check(group.slice(0, middle));
+    check(group.slice(middle));
+  };
+  // Votes that have passed before get one check of their own. They may have passed only because errors cancelled out.
+  const passed = votes.filter(({ isVerified }) => isVerified);
+  if (passed.length <= 1) halve(votes);
+  else for (const group of [passed, votes.filter(({ isVerified }) => !isVerified)]) check(group);
+}
+
+function signersOf(votes: readonly BufferedVote[]): number[] {
+  return votes.map(({ signer }) => signer);
 }
 
 /** VOTE-4: checks two votes that contradict each other. */

@@ -1,3 +1,4 @@
+import type { Bls } from "../../../base/crypto/bls.ts";
 import type { Hash } from "../../../base/crypto/hash.ts";
 import { assert } from "../../../base/runtime/assert.ts";
 import type { Clock } from "../../../base/runtime/clock.ts";
@@ -25,6 +26,7 @@ export interface VotesPorts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly members: Members;
+  readonly bls: Pick<Bls, "expand">;
   readonly signer: Pick<Signer, "sign">;
   readonly voteLog: Pick<VoteLog, "sync">;
   readonly mesh: Pick<Mesh, "send" | "sendToAll">;
@@ -98,7 +100,9 @@ export class Votes {
         this.#refused = refusal.code;
         return;
       }
-      const signed = { vote, signer: members.seat, signature: result.signature };
+      const { signature } = result;
+      const point = this.#ports.bls.expand?.(signature);
+      const signed = { vote, signer: members.seat, signature, ...(point && { point }) };
       this.#remember(key, signed);
       await send(signed);
       driver.feed({ type: "vote", from: SELF, vote: signed });

@@ -1,6 +1,8 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 
+import { compressedSignature, type Bls } from "../../../../src/base/crypto/bls.ts";
 import { keccakHash } from "../../../../src/base/crypto/hash.ts";
+import { wordOf } from "../../../../src/base/crypto/typedData.ts";
 import { WorkQueue } from "../../../../src/base/runtime/workQueue.ts";
 import {
   verifyConflict,
@@ -8,11 +10,13 @@ import {
   type SignatureCheckPorts,
 } from "../../../../src/node/engine/inbox/signatureChecks.ts";
 import type { PeerId } from "../../../../src/node/network/transport.ts";
+import * as Committee from "../../../../src/protocol/Committee.ts";
 import type { Event } from "../../../../src/protocol/consensus/input.ts";
 import type { BufferedVote } from "../../../../src/protocol/consensus/output.ts";
 import { View } from "../../../../src/protocol/scalars.ts";
 import * as Vote from "../../../../src/protocol/Vote.ts";
 import { fakeBls } from "../../../support/fakeBls.ts";
+import { nativeBls } from "../../../support/nativeBls.ts";
 import { domain, epoch, membersFrom, peerOf, signedBy } from "../support/fourMembers.ts";
 import { certify } from "../support/signedChain.ts";
 
@@ -83,6 +87,54 @@ describe("verifyVotes", () => {
     const aggregate = fakeBls.aggregate([0, 3].map((seat) => signedBy(seat, nullify).signature));
     expect(answers).toEqual([{ type: "votes-verified", vote: nullify, valid: [0, 3], invalid: [1], aggregate }]);
     expect(penalized).toEqual([peerOf(1)]);
+  });
+
+  function inCommitteeOf(size: number, bls: Bls) {
+    const set = setUp();
+    const secrets = Array.from({ length: size }, (_, seat) => wordOf(BigInt(seat + 1)));
+    const model = Committee.member(set.ports.members.committee, 0);
+    const seats = secrets.map((secret) => ({ ...model, key: bls.publicKey(secret) }));
+    const committee = { ...set.ports.members.committee, members: seats };
+    const members = { ...set.ports.members, committee, peers: seats.map((_, seat) => peerOf(seat)) };
+    const verifiedSum = vi.fn<Bls["verifiedSum"]>((...given) => bls.verifiedSum(...given));
+    const votes = secrets.map((secret, signer): BufferedVote => {
+      const signature = bls.sign(secret, Vote.digest(nullify, domain));
+      const point = bls.expand?.(signature);
+      return { signer, signature, isVerified: false, ...(point && { point }) };
+    });
+    const verify = (given: readonly BufferedVote[]): void => {
+      const ports = { ...set.ports, members, bls: { ...bls, verifiedSum } };
+      verifyVotes(ports, { type: "verify-votes", vote: nullify, votes: given });
+      set.work();
+    };
+    return { ...set, votes, verify, verifiedSum };
+  }
+
+  it.each([[[0]], [[66]], [[5, 6, 40]]])("VOTE-3: finds the forged votes %j among 67 by halving", (forged) => {
+    const { votes, verify, verifiedSum, answers, penalized } = inCommitteeOf(67, fakeBls);
+    const noise = (signer: number): Uint8Array => new Uint8Array(96).fill(signer + 1);
+    verify(votes.map((vote) => (forged.includes(vote.signer) ? { ...vote, signature: noise(vote.signer) } : vote)));
+    const valid = votes.filter(({ signer }) => !forged.includes(signer));
+    const aggregate = fakeBls.aggregate(valid.map(({ signature }) => signature));
+    expect(answers).toMatchObject([{ valid: valid.map(({ signer }) => signer), invalid: forged, aggregate }]);
+    expect(penalized.toSorted()).toEqual(forged.map(peerOf).sort());
+    expect(verifiedSum.mock.calls.length).toBeLessThanOrEqual(2 + 14 * forged.length);
+  });
+
+  it("VOTE-6: both forms of a signature give the same certificate, and a point off the curve is invalid", () => {
+    const { votes, verify, answers, penalized } = inCommitteeOf(4, nativeBls);
+    const signatures = votes.map(({ signature }) => signature);
+    expect(votes.map(({ point }) => point && compressedSignature(point))).toEqual(
+      signatures.map((each) => Uint8Array.from(each)),
+    );
+    verify(
+      votes.map((vote) => (vote.signer === 0 ? { signer: 0, signature: vote.signature, isVerified: false } : vote)),
+    );
+    expect(answers.splice(0)).toMatchObject([{ invalid: [], aggregate: nativeBls.aggregate(signatures) }]);
+    const bent = (point: Uint8Array): Uint8Array => point.map((byte, at) => (at === 191 ? byte ^ 1 : byte));
+    verify(votes.map((vote) => (vote.signer === 3 && vote.point ? { ...vote, point: bent(vote.point) } : vote)));
+    expect(answers).toMatchObject([{ invalid: [3], aggregate: nativeBls.aggregate(signatures.slice(0, 3)) }]);
+    expect(penalized).toEqual([peerOf(3)]);
   });
 
   it("LIMIT-1: a flooding member cannot use its own vote to delay verification of the others", () => {

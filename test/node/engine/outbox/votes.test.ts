@@ -43,6 +43,7 @@ async function setUp(inlineBytesMax = 0): Promise<SetUp> {
     clock: payloads.clock,
     logger: silentLogger,
     members,
+    bls: fakeBls,
     payloads: payloads.keeper,
     signer: {
       sign: async (vote) => {
