@@ -62,6 +62,9 @@ describe("a message that our code cannot handle", () => {
   ])("WIRE-4: disconnects its sender without stopping the node: %s", async (_, message) => {
     const { world, committee } = fragileCommittee();
     const { hear, core, faults, penalties } = await isolatedCore(3, { committee });
+    // Consensus reads the weights only once there may be a quorum.
+    for (const seat of [1, 2])
+      await hear({ type: "vote", signed: signedBy(seat, Vote.nullify(epoch, View(3n))) }, seat);
     world.isBroken = true;
     await hear(message);
     world.isBroken = false;
