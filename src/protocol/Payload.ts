@@ -1,6 +1,6 @@
 import { decodeAll, DecodeError, type DecodeFault, type Reader } from "../base/codec/reader.ts";
 import { Writer } from "../base/codec/writer.ts";
-import { hashBytes, hashFromBytes, type Hash } from "../base/crypto/hash.ts";
+import { HASH_BYTES, hashBytes, hashFromBytes, unpackHashes, type Hash } from "../base/crypto/hash.ts";
 import * as Merkle from "../base/crypto/merkle.ts";
 import type { BlockLimits } from "./ClusterConfig.ts";
 import * as HandoverIndex from "./HandoverIndex.ts";
@@ -98,31 +98,57 @@ function check(payload: Payload, limits: BlockLimits): PayloadFault | undefined 
   return undefined;
 }
 
-/** Describes a payload without its bytes. This is enough to index its transactions and to prove them. */
-export type Contents = readonly {
+/** Describes one namespace of a payload without its bytes. */
+export interface NamespaceContents {
   readonly namespace: NamespaceId;
+  /** The packed hashes of the transactions, which are the leaves of the namespace's tree. */
+  readonly leaves: Uint8Array;
+  /** The same hashes as text. */
   readonly hashes: readonly Hash[];
   /** The total length of the envelopes. */
   readonly bytes: number;
-}[];
+}
+
+/** Describes a payload without its bytes. This is enough to index its transactions and to prove them. */
+export type Contents = readonly NamespaceContents[];
 
 /** Returns the hash of an envelope if it is already known. */
 export type KnownHash = (envelope: Uint8Array) => Hash | undefined;
 
+/** A shorter envelope is hashed faster than it is looked up. */
+const LOOKED_UP_BYTES_MIN = 1_024;
+
 export function contents(payload: Payload, known?: KnownHash): Contents {
-  return payload.map(({ namespace, envelopes }) => ({
-    namespace,
-    hashes: envelopes.map((envelope) => known?.(envelope) ?? Transaction.hash({ envelope })),
-    bytes: envelopes.reduce((sum, { length }) => sum + length, 0),
-  }));
+  return payload.map(({ namespace, envelopes }) => {
+    const bytes = envelopes.reduce((sum, { length }) => sum + length, 0);
+    return namespaceContents({ namespace, leaves: leavesOf(envelopes, known), bytes });
+  });
+}
+
+/** Adds the hashes as text, which need not be stored or sent. */
+export function namespaceContents({ namespace, leaves, bytes }: Omit<NamespaceContents, "hashes">): NamespaceContents {
+  return { namespace, leaves, hashes: unpackHashes(leaves), bytes };
+}
+
+function leavesOf(envelopes: readonly Uint8Array[], known: KnownHash | undefined): Uint8Array {
+  if (known === undefined) return Merkle.leafHashes(envelopes);
+  const found = envelopes.map((envelope) => (envelope.length < LOOKED_UP_BYTES_MIN ? undefined : known(envelope)));
+  const computed = Merkle.leafHashes(envelopes.filter((_, index) => found[index] === undefined));
+  if (computed.length === HASH_BYTES * envelopes.length) return computed;
+  const leaves = new Uint8Array(HASH_BYTES * envelopes.length);
+  let at = 0;
+  for (const [index, hash] of found.entries()) {
+    leaves.set(hash === undefined ? computed.subarray(at, (at += HASH_BYTES)) : hashBytes(hash), HASH_BYTES * index);
+  }
+  return leaves;
 }
 
 /** The namespace table that the header commits to. */
 export function table(described: Contents): NamespaceTable.NamespaceTable {
-  return described.map(({ namespace, hashes }) => ({
+  return described.map(({ namespace, leaves }) => ({
     namespace,
-    txCount: BigInt(hashes.length),
-    txRoot: hashFromBytes(Merkle.rootOf(Merkle.tree(hashes.map(hashBytes)))),
+    txCount: BigInt(leaves.length / HASH_BYTES),
+    txRoot: hashFromBytes(Merkle.packedRoot(Merkle.packedTree(leaves))),
   }));
 }
 

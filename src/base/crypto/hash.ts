@@ -31,6 +31,24 @@ export function hashBytes(hash: Hash): Uint8Array {
   return fromHex(hash);
 }
 
+/** Packed hashes lie one after the other in one array, which spares the collector an object for each. */
+export const HASH_BYTES = 32;
+
+/** The hash at `index` of packed hashes. */
+export function hashAt(packed: Uint8Array, index: number): Hash {
+  return hashFromBytes(packed.subarray(HASH_BYTES * index, HASH_BYTES * (index + 1)));
+}
+
+export function unpackHashes(packed: Uint8Array): Hash[] {
+  return Array.from({ length: packed.length / HASH_BYTES }, (_, index) => hashAt(packed, index));
+}
+
+export function packHashes(hashes: readonly Hash[]): Uint8Array {
+  const packed = new Uint8Array(HASH_BYTES * hashes.length);
+  for (const [index, hash] of hashes.entries()) packed.set(hashBytes(hash), HASH_BYTES * index);
+  return packed;
+}
+
 export const ZERO_HASH: Hash = toHash(`0x${"00".repeat(32)}`);
 
 /**
@@ -72,6 +90,14 @@ export function keccak256(...parts: readonly Uint8Array[]): Uint8Array {
   wasm.init();
   for (const part of parts) wasm.update(part);
   return wasm.digest("binary");
+}
+
+/** The packed hashes of many inputs, each after the byte `prefix` if there is one. This is faster than one call for each. */
+export function keccak256Many(inputs: readonly Uint8Array[], prefix?: number): Uint8Array {
+  const packed = new Uint8Array(HASH_BYTES * inputs.length);
+  const first = prefix === undefined ? new Uint8Array(0) : Uint8Array.of(prefix);
+  for (const [index, input] of inputs.entries()) packed.set(keccak256(first, input), HASH_BYTES * index);
+  return packed;
 }
 
 /** The portable implementation, which the others are tested against. */

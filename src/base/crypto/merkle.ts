@@ -1,7 +1,7 @@
-import { equalBytes } from "../codec/hex.ts";
+import { concatBytes, equalBytes } from "../codec/hex.ts";
 import { Writer } from "../codec/writer.ts";
 import { assert } from "../runtime/assert.ts";
-import { keccak256 } from "./hash.ts";
+import { HASH_BYTES, keccak256, keccak256Many } from "./hash.ts";
 
 /**
  * Merkle trees as in RFC 9162 section 2.1, but with keccak-256: leaves have the prefix 0x00 and nodes 0x01, the left subtree has the
@@ -21,6 +21,18 @@ export function leafHash(data: Uint8Array): Uint8Array {
   return keccak256(LEAF_PREFIX, data);
 }
 
+/** The packed leaf hashes of many inputs. */
+export function leafHashes(inputs: readonly Uint8Array[]): Uint8Array {
+  return keccak256Many(inputs, 0x00);
+}
+
+/** The packed hashes of the nodes above packed pairs of nodes. */
+function nodeHashes(pairs: Uint8Array): Uint8Array {
+  const length = 2 * HASH_BYTES;
+  const inputs = Array.from({ length: pairs.length / length }, (_, i) => pairs.subarray(i * length, (i + 1) * length));
+  return keccak256Many(inputs, 0x01);
+}
+
 export function nodeHash(left: Uint8Array, right: Uint8Array): Uint8Array {
   return keccak256(NODE_PREFIX, left, right);
 }
@@ -32,7 +44,7 @@ export function sizedRoot(size: bigint, root: Uint8Array): Uint8Array {
 
 /** The root of a tree over the data of its leaves. */
 export function root(leaves: readonly Uint8Array[]): Uint8Array {
-  return rootOf(tree(leaves.map(leafHash)));
+  return packedRoot(packedTree(leafHashes(leaves)));
 }
 
 /** All hashes of a tree, from the level of the leaves up to the root. */
@@ -54,6 +66,45 @@ export function proof(tree: Tree, index: number): Uint8Array[] {
   const leaves = tree[0]?.length ?? 0;
   assert(index >= 0 && index < leaves, `leaf ${String(index)} must be below ${String(leaves)}`);
   return tree.flatMap((level, depth) => level[(index >> depth) ^ 1] ?? []);
+}
+
+/** Like `Tree`, but each level is one array of packed hashes. Use it for trees with many leaves. */
+export interface PackedTree {
+  readonly levels: readonly Uint8Array[];
+}
+
+/** The tree over packed leaf hashes, which it keeps without a copy. */
+export function packedTree(leaves: Uint8Array): PackedTree {
+  assert(leaves.length % HASH_BYTES === 0, "leaves must be whole hashes");
+  const levels = [leaves];
+  for (let level = leaves; level.length > HASH_BYTES; levels.push(level)) level = packedParents(level);
+  return { levels };
+}
+
+/** The level above packed nodes. A last node without a partner is carried up. */
+export function packedParents(level: Uint8Array): Uint8Array {
+  const paired = level.length - (level.length % (2 * HASH_BYTES));
+  return concatBytes(nodeHashes(level.subarray(0, paired)), level.subarray(paired));
+}
+
+export function packedRoot({ levels }: PackedTree): Uint8Array {
+  const top = levels.at(-1);
+  return top === undefined || top.length === 0 ? EMPTY_ROOT : top;
+}
+
+export function leafCount({ levels }: PackedTree): number {
+  return (levels[0]?.length ?? 0) / HASH_BYTES;
+}
+
+/** The inclusion proof of a leaf, from the leaf upwards. The hashes are views of the tree. */
+export function packedProof(tree: PackedTree, index: number): Uint8Array[] {
+  assert(Number.isInteger(index) && index >= 0 && index < leafCount(tree), "the leaf must be in the tree");
+  const path: Uint8Array[] = [];
+  for (const [depth, level] of tree.levels.entries()) {
+    const at = HASH_BYTES * ((index >> depth) ^ 1);
+    if (at < level.length) path.push(level.subarray(at, at + HASH_BYTES));
+  }
+  return path;
 }
 
 function parents(level: readonly Uint8Array[]): Uint8Array[] {

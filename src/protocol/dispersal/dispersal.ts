@@ -1,4 +1,4 @@
-import { hashFromBytes, type Hash } from "../../base/crypto/hash.ts";
+import { HASH_BYTES, hashFromBytes, type Hash } from "../../base/crypto/hash.ts";
 import * as Merkle from "../../base/crypto/merkle.ts";
 import { assert } from "../../base/runtime/assert.ts";
 import { completeShards, encodeParity } from "./reedSolomon.ts";
@@ -97,33 +97,101 @@ export function shardsFor(dispersal: Dispersal, seat: number): ShardSet {
   };
 }
 
-/** Verified shards of one block, from which its payload will be rebuilt. */
+/** The shards of one block, from which its payload will be rebuilt. */
 export interface Collection {
   readonly commitment: Hash;
   readonly layout: ShardLayout;
   payloadLengthBytes: number;
+  /** The shards whose proofs have been verified. */
   readonly shards: Map<number, { readonly shard: Shard; readonly leafHash: Uint8Array }>;
+  /** The shards that wait for `checkDeferred`, with at most one set for each seat that sent them. */
+  readonly deferred: Map<number, ShardSet>;
 }
 
 export function createCollection(commitment: Hash, layout: ShardLayout): Collection {
-  return { commitment, layout, payloadLengthBytes: 0, shards: new Map() };
+  return { commitment, layout, payloadLengthBytes: 0, shards: new Map(), deferred: new Map() };
 }
 
 /** DA-3: adds a shard if it has the right length and its proof matches the commitment. Otherwise, returns the fault. */
 export function addShard(collection: Collection, payloadLengthBytes: number, shard: Shard): ShardFault | undefined {
-  const { commitment, layout, shards } = collection;
-  const { index, bytes, proof } = shard;
-  if (shards.has(index)) return undefined;
+  if (collection.shards.has(shard.index)) return undefined;
+  return (
+    shapeFault(collection.layout, payloadLengthBytes, shard) ??
+    addHashed(collection, payloadLengthBytes, shard, Merkle.leafHash(shard.bytes))
+  );
+}
+
+function shapeFault(layout: ShardLayout, payloadLengthBytes: number, { index, bytes }: Shard): ShardFault | undefined {
   if (index >= layout.total) return { code: "shard-number", given: index, total: layout.total };
   const expected = shardLength(payloadLengthBytes, layout.needed);
-  if (bytes.length !== expected) return { code: "shard-length", given: bytes.length, expected };
-  const leafHash = Merkle.leafHash(bytes);
+  return bytes.length === expected ? undefined : { code: "shard-length", given: bytes.length, expected };
+}
+
+function addHashed(
+  collection: Collection,
+  payloadLengthBytes: number,
+  shard: Shard,
+  leafHash: Uint8Array,
+): ShardFault | undefined {
+  const { commitment, layout, shards } = collection;
+  const { index, proof } = shard;
   const root = Merkle.rootFromProof(leafHash, BigInt(index), BigInt(layout.total), proof);
   if (root === undefined || commitmentOf(payloadLengthBytes, root) !== commitment)
     return { code: "shard-proof", index };
   collection.payloadLengthBytes = payloadLengthBytes;
   shards.set(index, { shard, leafHash });
   return undefined;
+}
+
+/**
+ * Keeps a seat's shards for `checkDeferred`, which hashes many shards at once and so takes less time. A set that is
+ * not the seat's own, or that follows another one, is checked now. Returns the first fault that is already known.
+ */
+export function deferShards(collection: Collection, seat: number, set: ShardSet): ShardFault | undefined {
+  const { layout, deferred } = collection;
+  const own = shardsOfSeat(layout, seat);
+  const isUsual =
+    set.shards.length === own.length &&
+    set.shards.every((shard, at) => shard.index === own[at] && !shapeFault(layout, set.payloadLengthBytes, shard));
+  if (isUsual && !deferred.has(seat)) {
+    deferred.set(seat, set);
+    return undefined;
+  }
+  for (const shard of set.shards) {
+    const fault = addShard(collection, set.payloadLengthBytes, shard);
+    if (fault !== undefined) return fault;
+  }
+  return undefined;
+}
+
+/** How many different shards a collection has if all deferred ones turn out to be right. */
+export function shardCount({ shards, deferred }: Collection): number {
+  let count = shards.size;
+  for (const set of deferred.values()) for (const { index } of set.shards) if (!shards.has(index)) count += 1;
+  return count;
+}
+
+/** A seat that sent a false shard. */
+export interface FalseShard {
+  readonly seat: number;
+  readonly fault: ShardFault;
+}
+
+/** DA-3: adds the deferred shards whose proofs match the commitment, and returns the first fault of each seat that has one. */
+export function checkDeferred(collection: Collection): FalseShard[] {
+  const waiting = [...collection.deferred].flatMap(([seat, { payloadLengthBytes, shards }]) =>
+    shards.filter(({ index }) => !collection.shards.has(index)).map((shard) => ({ seat, payloadLengthBytes, shard })),
+  );
+  collection.deferred.clear();
+  const leaves = Merkle.leafHashes(waiting.map(({ shard }) => shard.bytes));
+  const faults: FalseShard[] = [];
+  for (const [at, { seat, payloadLengthBytes, shard }] of waiting.entries()) {
+    if (faults.at(-1)?.seat === seat) continue;
+    const leafHash = leaves.subarray(HASH_BYTES * at, HASH_BYTES * (at + 1));
+    const fault = addHashed(collection, payloadLengthBytes, shard, leafHash);
+    if (fault !== undefined) faults.push({ seat, fault });
+  }
+  return faults;
 }
 
 /** `bad-encoding` means that the leader committed to shards that do not encode any payload. */

@@ -132,6 +132,7 @@ export function proveNamespace(table: NamespaceTable.NamespaceTable, namespace: 
 }
 
 /** Proves the transaction at `index` of a namespace, given the tree of its envelopes. */
-export function proveTransaction(envelopes: Merkle.Tree, index: number): TransactionProof {
-  return { index: BigInt(index), path: Merkle.proof(envelopes, index).map(hashFromBytes) };
+export function proveTransaction(envelopes: Merkle.Tree | Merkle.PackedTree, index: number): TransactionProof {
+  const path = "levels" in envelopes ? Merkle.packedProof(envelopes, index) : Merkle.proof(envelopes, index);
+  return { index: BigInt(index), path: path.map(hashFromBytes) };
 }
