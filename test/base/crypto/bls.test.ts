@@ -8,6 +8,7 @@ import { concatBytes, fromHex, toHex } from "../../../src/base/codec/hex.ts";
 import {
   BlsSecretKeyError,
   compressedKey,
+  compressedSignature,
   FIELD_MODULUS,
   GROUP_ORDER,
   PUBLIC_KEY_BYTES,
@@ -147,9 +148,14 @@ describe.each([
     expect(bls.verify(key, digest(1), bad), name).toBe(false);
     expect(bls.aggregate([bad]), name).toBeUndefined();
     expect(bls.aggregate([signature, bad]), name).toBeUndefined();
-    expect(bls.verifiedSum([key], digest(1), [bad]), name).toBeUndefined();
-    expect(bls.verifiedSum([key, key], digest(1), [signature, bad]), name).toBeUndefined();
     expect(bls.signatureToL1(bad), name).toBeUndefined();
+    // VOTE-6: the valid signature may be uncompressed in a sum, but nowhere else.
+    const point = bls.expand?.(signature);
+    if (point !== undefined && toHex(point) === toHex(bad)) return;
+    for (const form of [bad, bls.expand?.(bad) ?? bad]) {
+      expect(bls.verifiedSum([key], digest(1), [form]), name).toBeUndefined();
+      expect(bls.verifiedSum([key, key], digest(1), [signature, form]), name).toBeUndefined();
+    }
   }
 
   it.each(BAD_KEYS)("BLS-4: refuses a key that is %s", (_name, bad) => {
@@ -182,6 +188,24 @@ describe.each([
     for (const bad of [new Uint8Array(32), numberToBytesBE(GROUP_ORDER, 32), new Uint8Array(31).fill(1)]) {
       expect(() => bls.publicKey(bad)).toThrow(BlsSecretKeyError);
       expect(() => bls.sign(bad, digest(1))).toThrow(BlsSecretKeyError);
+    }
+  });
+});
+
+describe("uncompressed signatures", () => {
+  it("VOTE-6: compress to the signature that they came from, whichever root y is", () => {
+    for (let seed = 0; seed < 16; seed++) {
+      const signature = native.sign(secret(seed), digest(seed));
+      expect(toHex(compressedSignature(native.expand?.(signature) ?? signature))).toBe(toHex(signature));
+    }
+  });
+
+  it("VOTE-6: are refused if they are outside the subgroup, the identity or all zeros", () => {
+    const outside = native.expand?.(OUTSIDE_SUBGROUP.signature) ?? new Uint8Array(0);
+    expect(outside).toHaveLength(192);
+    const [key, signature] = [native.publicKey(secret(1)), native.sign(secret(1), digest(1))];
+    for (const bad of [outside, new Uint8Array(192).with(0, 0x40), new Uint8Array(192)]) {
+      expect(native.verifiedSum([key], digest(1), [signature, bad])).toBeUndefined();
     }
   });
 });

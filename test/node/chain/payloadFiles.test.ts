@@ -1,11 +1,13 @@
 import { describe, expect, it } from "vitest";
 
 import { keccakHash } from "../../../src/base/crypto/hash.ts";
-import type { FoundPayload, PayloadFiles } from "../../../src/node/chain/payloadFiles.ts";
+import { nodeFileSystem } from "../../../src/base/storage/nodeFileSystem.ts";
+import { openPayloadFiles, type FoundPayload, type PayloadFiles } from "../../../src/node/chain/payloadFiles.ts";
 import { Epoch, View } from "../../../src/protocol/scalars.ts";
 import { SimulatedDisk } from "../../base/storage/simulatedFileSystem.ts";
 import { memoryPayloads } from "../../support/memoryPayloads.ts";
 import { seededRandom } from "../../support/seededRandom.ts";
+import { temporaryFolder } from "../../support/temporaryFolder.ts";
 
 const START = { file: 0, offset: 0 };
 const ownerOf = (number: number) => ({
@@ -22,6 +24,21 @@ async function found(files: PayloadFiles): Promise<FoundPayload[]> {
 }
 
 describe("payload files", () => {
+  it("on a real disk, payloads that share a write are read back whole", async ({ onTestFinished }) => {
+    const folder = temporaryFolder();
+    onTestFinished(() => folder.remove());
+    const files = await openPayloadFiles(nodeFileSystem, folder.path);
+    const numbers = [1, 2, 3, 4];
+    const read = await Promise.all(
+      numbers.map(async (number) => {
+        const place = await files.save(ownerOf(number), payloadOf(number));
+        return Uint8Array.from((await files.read(ownerOf(number).block, place)) ?? []);
+      }),
+    );
+    await files.close();
+    expect(read).toEqual(numbers.map(payloadOf));
+  });
+
   it("STORE-5: saved payloads survive any power loss, whatever happens to unsynced data", async () => {
     for (let seed = 1n; seed <= 40n; seed++) {
       const random = seededRandom(seed);

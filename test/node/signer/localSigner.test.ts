@@ -382,6 +382,17 @@ function randomMessage(random: Random): Evidence.Message {
 }
 
 describe("signer across crashes", () => {
+  it("SIGN-1: a signature that was computed during the write is never released if the power fails", async () => {
+    const disk = await keyed();
+    let computed = 0;
+    const bls = { ...quick, sign: () => Uint8Array.of(++computed) };
+    const options = { fileSystem: disk.fileSystem, directory: "record", secretKey: SECRET, domain: DOMAIN, bls };
+    const signer = await openLocalSigner(options);
+    disk.crashAfter(0);
+    await expect(signer.sign(notarize(1, 1))).rejects.toThrow(WriteAheadLogFailedError);
+    expect(computed).toBe(1);
+  });
+
   it("SIGN-1: for random requests, crashes and moves, no two signatures are ever slashable together", async () => {
     let signatures = 0;
     for (let seed = 0; seed < 250; seed++) {
