@@ -2,10 +2,10 @@ import { assert } from "../../base/runtime/assert.ts";
 import type { CancelTimer, Clock } from "../../base/runtime/clock.ts";
 import { toError } from "../../base/runtime/errors.ts";
 import type { Context } from "../../protocol/consensus/context.ts";
-import type { Event, Timer } from "../../protocol/consensus/input.ts";
+import { SELF, type Event, type Timer } from "../../protocol/consensus/input.ts";
 import type { Output, SetTimer } from "../../protocol/consensus/output.ts";
 import type { State } from "../../protocol/consensus/state.ts";
-import { step, type Transition } from "../../protocol/consensus/step.ts";
+import { step, stepAll, type Transition } from "../../protocol/consensus/step.ts";
 import type { Mesh } from "../mesh/mesh.ts";
 import { isPeerId } from "../network/transport.ts";
 import { NEAR_BLOCKS } from "../sync/catchUp.ts";
@@ -24,9 +24,14 @@ export type Ending =
 /** The maximum number of inputs that may queue up while outputs are executed. */
 export const INPUTS_MAX = 65_536;
 
+/** In a smaller committee, too few votes arrive together to be worth the wait. */
+export const BATCHING_MEMBERS_MIN = 7;
+/** The maximum number of votes in one batch. */
+export const BATCH_VOTES_MAX = 128;
+
 export interface DriverPorts {
   readonly clock: Clock;
-  readonly mesh: Mesh;
+  readonly mesh: Pick<Mesh, "blame" | "whenFree">;
   readonly context: Context;
   /** Executes one output. It may feed new inputs, which wait for their turn. */
   readonly perform: (output: Output) => void;
@@ -35,7 +40,10 @@ export interface DriverPorts {
 /** Holds the state of consensus for one epoch. It passes each input to `step`, and has the outputs executed in order. */
 export class Driver {
   readonly #ports: DriverPorts;
-  readonly #inputs: Event[] = [];
+  /** Each entry is a single input, or a batch of votes. */
+  readonly #inputs: (readonly Event[])[] = [];
+  /** Other members' votes that wait for the thread to be free, or for any other input. */
+  #votes: Event[] = [];
   /** Consensus ignores the timers of past views, so only the newest of each kind is kept. */
   readonly #timers = new Map<Timer["kind"], CancelTimer>();
   #state: State;
@@ -53,7 +61,7 @@ export class Driver {
   }
 
   get queuedInputs(): number {
-    return this.#inputs.length;
+    return this.#inputs.length + this.#votes.length;
   }
 
   isRunning(): boolean {
@@ -84,9 +92,26 @@ export class Driver {
 
   feed(event: Event): void {
     if (!this.isRunning()) return;
-    this.#inputs.push(event);
-    assert(this.#inputs.length <= INPUTS_MAX, "too many consensus inputs are queued");
-    if (this.#isStepping) return;
+    const { context, mesh } = this.#ports;
+    if (event.type !== "vote" || event.from === SELF || context.committee.members.length < BATCHING_MEMBERS_MIN) {
+      this.#drain(event);
+      return;
+    }
+    const waiting = this.#votes.push(event);
+    if (waiting >= BATCH_VOTES_MAX) this.#drain();
+    else if (waiting === 1) mesh.whenFree(() => this.#drain());
+  }
+
+  /** Processes the waiting votes and then `event`, so that all inputs keep their order. */
+  #drain(event?: Event): void {
+    if (!this.isRunning()) return;
+    if (this.#votes.length > 0) this.#inputs.push(this.#votes);
+    this.#votes = [];
+    if (event !== undefined) this.#inputs.push([event]);
+    if (this.#isStepping) {
+      assert(this.#inputs.length <= INPUTS_MAX, "too many consensus inputs are queued");
+      return;
+    }
     this.#isStepping = true;
     try {
       for (let next = this.#inputs.shift(); next !== undefined; next = this.#inputs.shift()) this.#step(next);
@@ -103,8 +128,23 @@ export class Driver {
     this.#timers.set(timer.kind, cancel);
   }
 
-  #step(event: Event): void {
-    const transition = this.#transition(event);
+  #step(events: readonly Event[]): void {
+    const batch = events.length > 1 ? this.#batchTransition(events) : undefined;
+    if (batch !== undefined) this.#adopt(batch);
+    else for (const event of events) this.#adopt(this.#transition(event));
+  }
+
+  /** WIRE-4: undefined if a vote makes consensus throw. The votes then go in one by one, which shows whose it was. */
+  #batchTransition(votes: readonly Event[]): Transition | undefined {
+    const { clock, context } = this.#ports;
+    try {
+      return stepAll(context, this.#state, votes, clock.monotonicMs());
+    } catch {
+      return undefined;
+    }
+  }
+
+  #adopt(transition: Transition | undefined): void {
     if (transition === undefined) return;
     this.#state = transition.state;
     for (const output of transition.outputs) {

@@ -134,6 +134,11 @@ export class Mesh {
     });
   }
 
+  /** Calls `next` once the thread has done the work that it is doing now. */
+  whenFree(next: () => void): void {
+    this.#options.thread.whenFree(next);
+  }
+
   /** Charges a payer for time that is spent on it outside the queue. */
   charge(payer: PeerId, ms: number): void {
     this.#work.charge(payer, ms);

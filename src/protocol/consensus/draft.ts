@@ -7,7 +7,7 @@ import type { Context } from "./context.ts";
 import type { Peer } from "./input.ts";
 import type { JournalRecord, Output } from "./output.ts";
 import type { Rejection } from "./rejection.ts";
-import { historyOf, recordOf, type Block, type State, type ViewRecord } from "./state.ts";
+import { historyOf, recordOf, type Block, type Slot, type State, type ViewRecord } from "./state.ts";
 
 /** Accumulates the new state and the outputs during one `step`. The old state's maps are copied on first write. */
 export interface Draft {
@@ -19,10 +19,12 @@ export interface Draft {
   isDirty: boolean;
   views: Map<View, ViewRecord> | undefined;
   blocks: Map<Hash, Block> | undefined;
+  /** The vote slots that this draft copied last. No earlier state has them, so it may change them. */
+  slots: Map<number, Slot> | undefined;
 }
 
 export function draftOf(context: Context, state: State, nowMs: number): Draft {
-  return { context, nowMs, outputs: [], state, isDirty: false, views: undefined, blocks: undefined };
+  return { context, nowMs, outputs: [], state, isDirty: false, views: undefined, blocks: undefined, slots: undefined };
 }
 
 export function emit(draft: Draft, output: Output): void {

@@ -1,7 +1,7 @@
 import { assert, unreachable } from "../../base/runtime/assert.ts";
 import type { Context } from "./context.ts";
 import { draftOf, type Draft } from "./draft.ts";
-import type { Input } from "./input.ts";
+import type { Event, Input } from "./input.ts";
 import type { Output } from "./output.ts";
 import { onBuilt, onBuildFailed, onCertified, onChecked } from "./rules/onAnswer.ts";
 import { onCertificate } from "./rules/onCertificate.ts";
@@ -21,14 +21,21 @@ export interface Transition {
 
 /** The deterministic transition function of consensus. It throws only if the caller breaks a rule in `input.ts`. */
 export function step(context: Context, state: State, input: Input): Transition {
+  return stepAll(context, state, [input], input.nowMs);
+}
+
+/** Gives the same result as one `step` for each event, but copies each part of the state only once. */
+export function stepAll(context: Context, state: State, events: readonly Event[], nowMs: number): Transition {
   assert(context.epoch === state.epoch, "context and state must belong to the same epoch");
-  const draft = draftOf(context, state, input.nowMs);
-  apply(draft, input);
-  settle(draft);
+  const draft = draftOf(context, state, nowMs);
+  for (const event of events) {
+    apply(draft, event);
+    settle(draft);
+  }
   return { state: draft.state, outputs: draft.outputs };
 }
 
-function apply(draft: Draft, input: Input): void {
+function apply(draft: Draft, input: Event): void {
   switch (input.type) {
     case "start":
       onStart(draft, input);

@@ -34,9 +34,11 @@ export function addVote(draft: Draft, signed: Vote.SignedVote, isVerified: boole
 
 export function setSlot(draft: Draft, view: View, kind: Vote.VoteKind, signer: number, slot: Slot): void {
   const { votes } = recordOf(draft.state, view);
-  const slots = new Map(votes[kind]);
-  slots.set(signer, slot);
-  updateView(draft, view, { votes: { ...votes, [kind]: slots } });
+  if (draft.slots !== votes[kind]) {
+    draft.slots = new Map(votes[kind]);
+    updateView(draft, view, { votes: { ...votes, [kind]: draft.slots } });
+  }
+  draft.slots.set(signer, slot);
 }
 
 /** All slots with exactly this vote. */
