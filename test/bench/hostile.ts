@@ -7,6 +7,9 @@
  * flooded, `p99Flooded` is then measured for users who have no other, and `p99FloodedLease` for such users with a
  * lease. A dishonest member replaces its validator, which is therefore silent during the baseline. Latency runs from submission to verified
  * finality.
+ *
+ * Latency on shared cores says little about one process. So the report also has the CPU time per block of the last honest
+ * validator, without its gateway. A stranger whose requests are refused should raise it by at most 10 %.
  */
 import { fork, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
@@ -18,6 +21,7 @@ import { InvalidArgumentError } from "commander";
 
 import { percentile } from "../../localnet/chainWatch.ts";
 import type { LocalNetwork } from "../../localnet/network.ts";
+import { heightOf } from "../../localnet/scenario.ts";
 import { untilValidatorReady, type LocalValidator } from "../../localnet/validators.ts";
 import { toHex } from "../../src/base/codec/hex.ts";
 import { createNativeBls } from "../../src/base/crypto/blsNative.ts";
@@ -34,6 +38,7 @@ import { commandLine, list, positive } from "../support/commandLine.ts";
 import { ATTACKS } from "./attacks/all.ts";
 import type { Aim, Attack, Target } from "./attacks/attack.ts";
 import { onNetwork } from "./onNetwork.ts";
+import { cpuSecondsOf } from "./usage.ts";
 
 const VALIDATORS = 4;
 const NAMESPACE = 901_001n;
@@ -200,8 +205,24 @@ function alone(network: LocalNetwork, hasLease: boolean): Promise<Client> {
   return network.client(0, { endpoints: [lastOf(network).apiUrl], ...(!hasLease && { leases: [] }) });
 }
 
-interface Round extends Experience {
+interface Work {
+  readonly cpuSeconds: number;
+  readonly blocks: number;
+}
+
+interface Round extends Experience, Work {
   readonly actsPerSecond: number;
+}
+
+/** The height comes from `source`, because the validator's own gateway may be under attack. */
+async function workOf({ process }: LocalValidator, source: string): Promise<Work> {
+  const blocks = Number(await heightOf(source));
+  return { blocks, cpuSeconds: cpuSecondsOf(expectPresent(process, "a started validator").pid) };
+}
+
+function cpuMsPerBlock(rounds: readonly Work[]): number {
+  const total = (part: keyof Work): number => rounds.reduce((sum, round) => sum + round[part], 0);
+  return Math.round((total("cpuSeconds") * 10_000) / total("blocks")) / 10;
 }
 
 async function countActs(attacker: ChildProcess): Promise<{ readonly acts: number; readonly atMs: number }> {
@@ -233,15 +254,19 @@ async function measure(network: LocalNetwork, { name, attack, target, sink }: Ru
   const faultsBefore = gatewayFaults(present);
   const rounds = attack.by === "member" ? 1 : Math.ceil(seconds / ROUND_SECONDS);
   const roundSeconds = attack.by === "member" ? MEMBER_SECONDS : ROUND_SECONDS;
+  const watched = expectPresent(present.at(-1), "a validator");
   const under = async (aim: Aim, users = clients): Promise<Round> => {
     attacker.send({ name, target: { ...target, ...aim, nodes: aim.nodes.slice(0, present.length) } });
     if (aim === sink) await untilCalm(users);
     const lead = await experience(users, ATTACK_LEAD_SECONDS);
     const before = await countActs(attacker);
+    const began = await workOf(watched, target.source);
     const { latenciesMs, lost } = await experience(users, roundSeconds);
+    const ended = await workOf(watched, target.source);
     const after = await countActs(attacker);
     const actsPerSecond = ((after.acts - before.acts) * 1_000) / (after.atMs - before.atMs);
-    return { latenciesMs, lost: lead.lost + lost, actsPerSecond };
+    const work = { cpuSeconds: ended.cpuSeconds - began.cpuSeconds, blocks: ended.blocks - began.blocks };
+    return { latenciesMs, lost: lead.lost + lost, actsPerSecond, ...work };
   };
   const [quiet, attacked, flooded]: [Round[], Round[], Round[]] = [[], [], []];
   for (let round = 0; round < rounds; round++) {
@@ -265,6 +290,9 @@ async function measure(network: LocalNetwork, { name, attack, target, sink }: Ru
     p99Attacked: latencyMs(attacked, 0.99),
     p99Flooded: flooded[0] && latencyMs([flooded[0]], 0.99),
     p99FloodedLease: flooded[1] && latencyMs([flooded[1]], 0.99),
+    cpuMsPerBlockQuiet: cpuMsPerBlock(quiet),
+    cpuMsPerBlockAttacked: cpuMsPerBlock(attacked),
+    cpuRisePercent: Math.round((cpuMsPerBlock(attacked) / cpuMsPerBlock(quiet) - 1) * 100),
     nodesDown,
     lost: [...quiet, ...attacked, ...flooded].reduce((sum, { lost }) => sum + lost, 0),
   };

@@ -21,6 +21,11 @@ export function residentBytes(pid: number): number {
   return statusBytes(pid, "VmRSS");
 }
 
+/** Returns a process's resident memory without mapped files, which the system can drop at any time. */
+export function anonymousBytes(pid: number): number {
+  return statusBytes(pid, "RssAnon");
+}
+
 /** The memory that a process retains after a full garbage collection. A leak would make it grow. */
 export interface HeldMemory {
   /** The main thread's heap. */
