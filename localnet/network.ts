@@ -21,6 +21,7 @@ import { L1_BLOCK_SECONDS, localClusterConfig } from "./localCluster.ts";
 import type { StartOptions } from "./options.ts";
 import { freePorts, holdPorts } from "./ports.ts";
 import type { Managed, Processes } from "./processes.ts";
+import { bundlePrograms, INSTALLED, type Programs } from "./programs.ts";
 import type { Progress } from "./progress.ts";
 import { createRelayer, readRelayerAccount, type LocalRelayer, type RemoteClientSettings } from "./relayerProcess.ts";
 import { openSaved, portOf, writeNetworkFile } from "./savedNetwork.ts";
@@ -72,6 +73,8 @@ export interface BringUp {
   readonly isRelayed?: boolean;
   /** If false, L1's state is not saved periodically. That spares CPU time, but L1 cannot recover from a kill. */
   readonly savesL1?: boolean;
+  /** If true, the processes run from a bundle of the sources, which starts faster. */
+  readonly isBundled?: boolean;
   /** The namespaces to lease bandwidth for. `LocalNetwork.client` uses these leases. */
   readonly leasedNamespaces?: readonly NamespaceId[];
   /** The bytes per second of each of these leases, given the capacity that is for sale. The default is 100 kB/s. */
@@ -103,6 +106,7 @@ export async function bringUp(setup: BringUp): Promise<LocalNetwork> {
 async function startParts(setup: BringUp, saved: NetworkFile | undefined, ports: Ports): Promise<LocalNetwork> {
   const { options, layout, processes, progress, signal } = setup;
   const isNew = saved === undefined;
+  const bundling = setup.isBundled === true ? bundlePrograms(signal, progress) : INSTALLED;
   progress.step("starting L1");
   const [l1, bls] = await Promise.all([startL1(processes, layout, ports.l1, options), openBls()]);
   progress.event("l1", `L1 is at ${l1.url} (process ${l1.process.pid})`);
@@ -117,10 +121,11 @@ async function startParts(setup: BringUp, saved: NetworkFile | undefined, ports:
   const book = readAddressBook(layout.addressBook);
   await fundLessee(l1.client.provider, book);
   const stakers = await createStakers(l1.client.provider, book);
-  const parts = { saved, ports, l1, bls, book, stakers, leases };
+  const parts = { saved, ports, l1, bls, book, stakers, leases, programs: await bundling };
   const validators = await enrolValidators(setup, parts);
-  await startMining(setup, l1);
+  // Once L1 mines at its own pace, funding the relayer would have to wait for a block.
   const network = assemble(layout, parts, validators, await prepareRelayer(setup, parts, validators));
+  await startMining(setup, l1);
   network.save();
   await setup.onPrepared?.(network);
 
@@ -150,6 +155,7 @@ interface Parts {
   readonly book: AddressBook;
   readonly stakers: Stakers;
   readonly leases: readonly LocalLease[];
+  readonly programs: Programs;
 }
 
 function createCluster({ options, layout, epochLength, clusterChanges }: BringUp): void {
@@ -185,7 +191,8 @@ async function deployAndLease(setup: BringUp, { client, chain }: L1Node): Promis
   return leases;
 }
 
-async function enrolValidators(setup: BringUp, { saved, ports, l1, bls, book, stakers }: Parts): Promise<ValidatorSet> {
+async function enrolValidators(setup: BringUp, parts: Parts): Promise<ValidatorSet> {
+  const { saved, ports, l1, bls, book, stakers, programs } = parts;
   const { options, layout, processes, progress } = setup;
   const validators = new ValidatorSet({
     layout,
@@ -193,6 +200,7 @@ async function enrolValidators(setup: BringUp, { saved, ports, l1, bls, book, st
     bls,
     l1Url: l1.url,
     processes,
+    programs,
     progress,
     stakers,
     ports: ports.validators,
@@ -212,7 +220,7 @@ async function startMining({ options, layout, signal, savesL1 = true }: BringUp,
 
 async function prepareRelayer(
   { processes, layout }: BringUp,
-  { saved, ports, l1, stakers }: Parts,
+  { saved, ports, l1, stakers, programs }: Parts,
   validators: ValidatorSet,
 ): Promise<LocalRelayer> {
   const account = saved === undefined ? await stakers.fundedWallet() : readRelayerAccount(layout);
@@ -223,6 +231,7 @@ async function prepareRelayer(
     nodeUrls: validators.apiUrls,
     account,
     port: ports.relayer,
+    programs,
   });
 }
 

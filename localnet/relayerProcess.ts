@@ -3,10 +3,10 @@ import { join } from "node:path";
 import { Wallet } from "ethers";
 
 import { urlBelow } from "../src/base/http/httpAddress.ts";
-import { programFile } from "../src/base/program/installation.ts";
 import { expectPresent } from "../src/base/runtime/assert.ts";
 import { readSecret, writeSecret, type Layout } from "./layout.ts";
 import type { Managed, Processes } from "./processes.ts";
+import { INSTALLED, type Programs } from "./programs.ts";
 import { respondsAt, untilReady } from "./ready.ts";
 import { ROOT } from "./tools.ts";
 
@@ -32,10 +32,11 @@ export interface RelayerSetup {
   readonly nodeUrls: readonly string[];
   readonly account: Wallet;
   readonly port: number;
+  readonly programs?: Programs;
 }
 
 export function createRelayer(setup: RelayerSetup): LocalRelayer {
-  const { layout } = setup;
+  const { layout, programs = INSTALLED } = setup;
   writeSecret(layout.relayerKeyFile, setup.account.privateKey);
   let running: Managed | undefined;
   return {
@@ -46,7 +47,7 @@ export function createRelayer(setup: RelayerSetup): LocalRelayer {
       running = setup.processes.start({
         name: "relayer",
         command: process.execPath,
-        args: [programFile("relayer/main"), "run"],
+        args: [programs.relayer, "run"],
         env: {
           CREMA_L1_URLS: setup.l1Url,
           CREMA_L1_FINALITY: "tag",

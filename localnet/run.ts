@@ -58,7 +58,7 @@ export async function runLocalNetwork(options: StartOptions): Promise<Outcome> {
   try {
     const report = await withTimeout(limitOf(options, control.signal), async (signal) => {
       const [epochLength, leasedNamespaces] = [epochLengthFor(options), namespacesOf(options)];
-      const setup = { options, layout, epochLength, processes, progress, signal, leasedNamespaces };
+      const setup = { options, layout, epochLength, processes, progress, signal, leasedNamespaces, isBundled: true };
       const market = options.hasSwaps === true ? await openMarket(setup) : undefined;
       const network = market?.network ?? (await bringUp(setup));
       const ready = options.isManaged === true ? await prepareForTests(network, options) : undefined;

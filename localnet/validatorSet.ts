@@ -1,6 +1,7 @@
 import type { Provider } from "ethers";
 
 import type { Processes } from "./processes.ts";
+import type { Programs } from "./programs.ts";
 import type { Progress } from "./progress.ts";
 import type { Stakers } from "./stakers.ts";
 import {
@@ -17,6 +18,7 @@ export const PORTS_PER_VALIDATOR = 2;
 
 export interface ValidatorSetOptions extends ValidatorSetup {
   readonly processes: Processes;
+  readonly programs?: Programs;
   readonly progress: Progress;
   readonly stakers: Stakers;
   /** Free ports, `PORTS_PER_VALIDATOR` for each validator that this run may create. */
@@ -70,8 +72,8 @@ export class ValidatorSet {
 
   /** Starts or restarts a validator's process, and waits until its API responds. */
   async start(validator: LocalValidator): Promise<void> {
-    const { processes, layout, progress } = this.#options;
-    startValidator(processes, layout, validator);
+    const { processes, layout, progress, programs } = this.#options;
+    startValidator(processes, layout, validator, programs);
     await untilValidatorReady(validator);
     const { name, apiUrl, process: started } = validator;
     progress.event("validator", `${name} is listening at ${apiUrl} (process ${String(started?.pid)})`);

@@ -6,7 +6,6 @@ import { Wallet, type Provider } from "ethers";
 import { toHex } from "../src/base/codec/hex.ts";
 import type { Bls } from "../src/base/crypto/bls.ts";
 import { urlBelow } from "../src/base/http/httpAddress.ts";
-import { programFile } from "../src/base/program/installation.ts";
 import { expectPresent } from "../src/base/runtime/assert.ts";
 import { systemRandom } from "../src/base/runtime/random.ts";
 import { writeFileDurably } from "../src/base/storage/durableFile.ts";
@@ -17,6 +16,7 @@ import { createValidatorKeys } from "../src/node/signer/validatorKeys.ts";
 import { readSecret, writeSecret, type Layout } from "./layout.ts";
 import { L1_CHAIN_ID } from "./localCluster.ts";
 import type { Managed, Processes } from "./processes.ts";
+import { INSTALLED } from "./programs.ts";
 import { respondsAt, untilReady } from "./ready.ts";
 import { ROOT } from "./tools.ts";
 
@@ -48,7 +48,7 @@ const L1_POLL_MS = 300;
 
 /**
  * Payloads live outside the heap but count against its limits. With these flags, they rarely cause a full collection
- * (docs/performance.md). Every command that starts a validator should use them.
+ * (docs/operating/validator.md). Every command that starts a validator should use them.
  */
 const HEAP_FLAGS = ["--initial-old-space-size=256", "--max-semi-space-size=8"];
 
@@ -123,11 +123,16 @@ export function openValidator(layout: Layout, name: string, apiUrl: string, l1: 
 }
 
 /** Starts the validator's process. Use `untilValidatorReady` to wait for its API. */
-export function startValidator(processes: Processes, layout: Layout, validator: LocalValidator): void {
+export function startValidator(
+  processes: Processes,
+  layout: Layout,
+  validator: LocalValidator,
+  programs = INSTALLED,
+): void {
   validator.process = processes.start({
     name: validator.name,
     command: process.execPath,
-    args: [...HEAP_FLAGS, programFile("src/cli/main"), "run", "--config", validator.configFile],
+    args: [...HEAP_FLAGS, programs.crema, "run", "--config", validator.configFile],
     env: {},
     cwd: ROOT,
     logFile: join(layout.logs, `${validator.name}.log`),

@@ -1,6 +1,5 @@
-import { Command } from "commander";
+import type { Command } from "commander";
 
-import { withVersion } from "../base/program/version.ts";
 import { addChecks, addHealth, addMembers, addStatus } from "./commands/checks.ts";
 import { addKeygen, addKeys } from "./commands/keys.ts";
 import { addLease } from "./commands/lease.ts";
@@ -16,12 +15,11 @@ import { addCommittee, addStake } from "./commands/stake.ts";
 import { addUpgrade } from "./commands/upgrade.ts";
 import { addRegister, addSeat, addValidator } from "./commands/validator.ts";
 import { addExamples } from "./examples.ts";
+import { createRoot } from "./loadProgram.ts";
 
-/** Defines every command of `crema`. None of their code is loaded until it runs. */
+/** Defines every command of `crema`. To run just one, `loadProgram` is faster. */
 export function createProgram(): Command {
-  const program = withVersion(new Command("crema"))
-    .description("decentralized confirmation and sequencing layer for Ethereum L2 chains")
-    .showHelpAfterError("--help shows all options");
+  const program = createRoot();
 
   const groups = {
     "Networks:": [addDev, addRelayer, addDeploy],

@@ -14,7 +14,7 @@ import { storeSize } from "../metrics/storeSize.ts";
 import type { TlsTransport } from "../network/tlsTransport.ts";
 import { BLOCKS_DIRECTORY, INDEX_FILE, JOURNAL_DIRECTORY, PAYLOADS_DIRECTORY } from "../setup/openStorage.ts";
 import type { VotingKeys } from "../signer/signer.ts";
-import { spawnGateway } from "../supervisor/gatewayChild.ts";
+import { launchGateways, type GatewayLauncher } from "../supervisor/gatewayChild.ts";
 import { GatewayProcess } from "../supervisor/gatewayProcess.ts";
 import { createNodeLink } from "../supervisor/nodeLink.ts";
 import type { Context } from "./context.ts";
@@ -77,8 +77,13 @@ export function sizeOfStores({ config, ports }: Context): ReturnType<typeof stor
   return storeSize(directories, ports.clock);
 }
 
+export function openLauncher({ parts, ports }: Context): GatewayLauncher {
+  return parts.add("gateway's launcher", launchGateways(LIMITS_MAX.transactionBytesMax, ports), (part) => part.close());
+}
+
 export function createGateway(
   context: Context,
+  launcher: GatewayLauncher,
   core: Core,
   health: (status: NodeStatus) => Health,
   versions: () => Versions,
@@ -107,7 +112,7 @@ export function createGateway(
     clock,
     logger,
     node,
-    spawn: (host) => spawnGateway(host, LIMITS_MAX.transactionBytesMax, ports),
+    spawn: (host) => launcher.spawn(host),
   });
   return parts.add("gateway", gateway, (part) => part.close());
 }

@@ -20,7 +20,7 @@ import type { Context, Role } from "./context.ts";
 import { openFollower, openL1 } from "./ethereum.ts";
 import { openCore } from "./openCore.ts";
 import { openOwn, watchNotices } from "./ownValidator.ts";
-import { createGateway, openAdmin, sizeOfStores } from "./services.ts";
+import { createGateway, openAdmin, openLauncher, sizeOfStores } from "./services.ts";
 
 /** Where a started node can be reached. */
 export interface Started {
@@ -41,6 +41,7 @@ const HEALTH_MS = 1_000;
 export async function startParts(context: Context): Promise<Started> {
   const { role, ports, cluster, parts } = context;
   const genesis = Genesis.hash(cluster);
+  const launcher = openLauncher(context);
   const bls = await openBls();
   const client = parts.add("L1 client", openL1(context), (part) => {
     part.close();
@@ -71,7 +72,7 @@ export async function startParts(context: Context): Promise<Started> {
   const version = ownVersion();
   const versions = (): Versions => memberVersions(version, follower.committee(core.status().committee), transport);
   const upgrades = (): UpgradeStatus => core.upgrades();
-  const gateway = createGateway(context, core, (status) => health(status), versions);
+  const gateway = createGateway(context, launcher, core, (status) => health(status), versions);
   const notices = own && watchNotices(context, client, follower, own);
   const health: HealthWatch = watchHealth({
     core,

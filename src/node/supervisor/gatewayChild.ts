@@ -33,12 +33,44 @@ export interface GatewayChild {
   stop(): Promise<void>;
 }
 
-/** Starts the gateway's program, and serves its requests from `host`. */
-export function spawnGateway(
-  host: GatewayHost,
-  transactionBytesMax: number,
-  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
-): GatewayChild {
+/** A process that loads its code, and then waits for its settings. */
+interface Launched extends GatewayChild {
+  /** Undefined if the process could not be started. */
+  readonly channel?: Duplex;
+  readonly kill?: () => void;
+}
+
+interface Ports {
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+export interface GatewayLauncher {
+  /** Returns a process whose requests are served from `host`. */
+  spawn(host: GatewayHost): GatewayChild;
+  /** Ends the first process if it was never used. */
+  close(): Promise<void>;
+}
+
+/** Starts the first process at once, so that it loads its code while the node opens its stores and reads L1. */
+export function launchGateways(transactionBytesMax: number, ports: Ports): GatewayLauncher {
+  let first: Launched | undefined = launch(ports);
+  return {
+    spawn: (host) => {
+      const child = first ?? launch(ports);
+      first = undefined;
+      if (child.channel !== undefined) serveGateway(child.channel, transactionBytesMax, host);
+      return child;
+    },
+    close: async () => {
+      // It has opened nothing yet.
+      first?.kill?.();
+      await first?.ended;
+    },
+  };
+}
+
+function launch({ clock, logger }: Ports): Launched {
   const notStarted = (error: unknown): Ending => ({ reason: `its process could not be started: ${messageOf(error)}` });
   let child: ChildProcess;
   try {
@@ -66,9 +98,10 @@ export function spawnGateway(
     logger.warn("the channel to the gateway failed", { error });
   });
   lowerPriority(child.pid, logger);
-  serveGateway(channel, transactionBytesMax, host);
   return {
     ended,
+    channel,
+    kill: () => void child.kill("SIGKILL"),
     stop: async () => {
       channel.destroy();
       const cancel = clock.setTimer(STOP_MS, () => child.kill("SIGKILL"));
