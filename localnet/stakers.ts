@@ -1,6 +1,8 @@
 import { parseEther, Wallet, type JsonRpcSigner } from "ethers";
 
+import { toHex } from "../src/base/codec/hex.ts";
 import { systemClock } from "../src/base/runtime/clock.ts";
+import { systemRandom } from "../src/base/runtime/random.ts";
 import { retry } from "../src/base/runtime/retry.ts";
 import { mined } from "../src/l1/account.ts";
 import { developmentTokenAt, stakeTableAt, type StakeTable } from "../src/l1/contracts.ts";
@@ -19,6 +21,7 @@ const DELEGATION_STEP = parseEther("100");
 const ROTATE_ATTEMPTS = 40;
 const ROTATE_RETRY_MS = 500;
 const COMMISSION_BASIS_POINTS = 500;
+const KEY_BYTES = 32;
 /** The validators' names, in order of registration. */
 const NAMES = ["Old Ferry", "Northwind", "Copper Lane", "Quiet Hill", "Harbour Nine"];
 
@@ -42,7 +45,8 @@ export async function createStakers(provider: RpcProvider, book: AddressBook): P
   const token = developmentTokenAt(book.token, bank);
 
   async function fundedWallet(): Promise<Wallet> {
-    const wallet = new Wallet(Wallet.createRandom().privateKey, provider);
+    // `Wallet.createRandom` would also derive a mnemonic, which is slow.
+    const wallet = new Wallet(toHex(systemRandom.bytes(KEY_BYTES)), provider);
     await mined(bank.sendTransaction({ to: wallet.address, value: ACCOUNT_WEI }));
     return wallet;
   }
