@@ -36,12 +36,11 @@ import type { Client } from "../../src/sdk/client.ts";
 import { SdkError, TimeoutError } from "../../src/sdk/errors.ts";
 import { commandLine, list, positive } from "../support/commandLine.ts";
 import { ATTACKS } from "./attacks/all.ts";
-import type { Aim, Attack, Target } from "./attacks/attack.ts";
+import { LEASED_NAMESPACE, type Aim, type Attack, type Target } from "./attacks/attack.ts";
 import { onNetwork } from "./onNetwork.ts";
 import { cpuSecondsOf } from "./usage.ts";
 
 const VALIDATORS = 4;
-const NAMESPACE = 901_001n;
 const TRANSACTION_BYTES = 100;
 const SUBMISSIONS_PER_SECOND = 10;
 /** Strangers attack in several short rounds. A member may be banned, so it gets one longer round. */
@@ -97,7 +96,7 @@ async function experience(clients: readonly Client[], forSeconds: number): Promi
     await sleep(systemClock, dueMs);
     const data = systemRandom.bytes(TRANSACTION_BYTES);
     try {
-      await client.submit(NamespaceId(NAMESPACE + BigInt(user)), data, { timeoutMs: LOST_MS });
+      await client.submit(NamespaceId(LEASED_NAMESPACE + BigInt(user)), data, { timeoutMs: LOST_MS });
     } catch (error) {
       if (!(error instanceof SdkError)) throw error;
       console.error(error.message);
@@ -303,7 +302,7 @@ await onNetwork(
     validators: VALIDATORS,
     seconds: chosen.length * (3 * seconds + 3 * MEMBER_SECONDS + LOST_MS / 1_000) + RECOVERY_MS / 1_000,
     clusterChanges: {},
-    leasedNamespaces: [NamespaceId(NAMESPACE)],
+    leasedNamespaces: [NamespaceId(LEASED_NAMESPACE)],
   },
   async (network, control) => {
     const target = await targetOf(network);

@@ -2,6 +2,7 @@ import type { Attack } from "./attack.ts";
 import { proposals, randomBytes, requests, signatures, transactions } from "./byMember.ts";
 import { halfOpen, junk, killedGateway, namespaces, queries, stoppedGateway } from "./onGateway.ts";
 import { connections, handshakes, messages } from "./onMesh.ts";
+import { streamBatches, streamForged, streamGarbage } from "./onStream.ts";
 
 /**
  * The attacks by name, in the order in which they run. Attacks by the member come last, because its validator is not
@@ -15,6 +16,9 @@ export const ATTACKS: Readonly<Record<string, Attack>> = {
   queries,
   namespaces,
   junk,
+  "stream-batches": streamBatches,
+  "stream-forged": streamForged,
+  "stream-garbage": streamGarbage,
   "stopped-gateway": stoppedGateway,
   "killed-gateway": killedGateway,
   requests,

@@ -37,6 +37,9 @@ export interface Attack {
   run(target: Target, signal: AbortSignal): Promise<void>;
 }
 
+/** The honest users have a lease for this namespace. */
+export const LEASED_NAMESPACE = 901_001n;
+
 const TICK_MS = 20;
 /** Limits how much the attacker catches up after falling behind. */
 const LATE_MS_MAX = 200;

@@ -1,6 +1,8 @@
 import { createServer } from "node:http";
 import { devNull } from "node:os";
 
+import { WebSocketServer } from "ws";
+
 import { ED25519_SEED_BYTES } from "../../../src/base/crypto/ed25519.ts";
 import { toHash } from "../../../src/base/crypto/hash.ts";
 import { systemRandom } from "../../../src/base/runtime/random.ts";
@@ -29,6 +31,7 @@ const gateway = createServer((request, response) => {
   request.resume();
   response.end("{}");
 });
+new WebSocketServer({ server: gateway }).on("connection", (socket) => socket.on("error", () => undefined));
 gateway.listen(0, "127.0.0.1", () => {
   const address = gateway.address();
   const port = typeof address === "object" && address !== null ? address.port : 0;
