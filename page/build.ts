@@ -44,11 +44,11 @@ async function bundle(entry: string): Promise<string> {
     root: PAGE,
     logLevel: "warn",
     resolve: {
-      alias: {
+      alias: [
         // The page must also work without WebAssembly. Headers are short, so portable code is fast enough.
-        "hash-wasm": join(PAGE, "chain", "keccak.ts"),
-        "@adraffy/ens-normalize": join(PAGE, "chain", "withoutNames.ts"),
-      },
+        { find: "./kernelsBinary.ts", replacement: join(PAGE, "chain", "withoutKernels.ts") },
+        { find: "@adraffy/ens-normalize", replacement: join(PAGE, "chain", "withoutNames.ts") },
+      ],
     },
     define: { GENUINE_CODE: JSON.stringify(genuineCode()) },
     oxc: { jsx: { runtime: "automatic", importSource: "preact" } },

@@ -73,7 +73,7 @@ describe("structure", () => {
       "localnet/index.ts",
       "localnet/main.ts",
       "page/build.ts",
-      "page/chain/keccak.ts",
+      "page/chain/withoutKernels.ts",
       "page/chain/withoutNames.ts",
       "page/main.tsx",
       "page/wallet/main.tsx",

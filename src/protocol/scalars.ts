@@ -1,4 +1,4 @@
-import { assert } from "../base/runtime/assert.ts";
+import { AssertionError } from "../base/runtime/assert.ts";
 
 declare const scalarBrand: unique symbol;
 type Scalar<Name extends string> = bigint & { readonly [scalarBrand]: Name };
@@ -19,7 +19,7 @@ export type ValidatorId = Scalar<"ValidatorId">;
 export type NamespaceId = Scalar<"NamespaceId">;
 
 function checked(value: bigint, name: string): bigint {
-  assert(value >= 0n && value <= U64_MAX, `${name} ${String(value)} must fit in uint64`);
+  if (!(value >= 0n && value <= U64_MAX)) throw new AssertionError(`${name} ${String(value)} must fit in uint64`);
   return value;
 }
 

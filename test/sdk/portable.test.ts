@@ -6,7 +6,7 @@ import { expect, it } from "vitest";
 
 const SDK = fileURLToPath(new URL("../../src/sdk/index.ts", import.meta.url));
 /** The packages allowed in a browser bundle. */
-const PACKAGES = ["@noble/", "ethers", "hash-wasm", "zod"];
+const PACKAGES = ["@noble/", "ethers", "zod"];
 
 /** The SDK's transitive runtime imports. `import type` is erased, so it is not followed. */
 function imports(file: string, seen = new Set<string>()): Set<string> {

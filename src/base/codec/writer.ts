@@ -1,7 +1,12 @@
-import { assert } from "../runtime/assert.ts";
+import { AssertionError } from "../runtime/assert.ts";
 
 const U64_MAX = (1n << 64n) - 1n;
 const INITIAL_CAPACITY = 256;
+
+/** `assert` would build this message for every value that is written. */
+function outOfRange(value: number | bigint, type: string): AssertionError {
+  return new AssertionError(`${String(value)} must fit in ${type}`);
+}
 
 /**
  * Writes the canonical encoding, with big-endian integers and length prefixes. An out-of-range value is a bug in the
@@ -19,28 +24,28 @@ export class Writer {
   }
 
   u8(value: number): this {
-    assert(Number.isInteger(value) && value >= 0 && value <= 0xff, `${String(value)} must fit in uint8`);
+    if (!(Number.isInteger(value) && value >= 0 && value <= 0xff)) throw outOfRange(value, "uint8");
     const at = this.#reserve(1);
     this.#view.setUint8(at, value);
     return this;
   }
 
   u16(value: number): this {
-    assert(Number.isInteger(value) && value >= 0 && value <= 0xffff, `${String(value)} must fit in uint16`);
+    if (!(Number.isInteger(value) && value >= 0 && value <= 0xffff)) throw outOfRange(value, "uint16");
     const at = this.#reserve(2);
     this.#view.setUint16(at, value);
     return this;
   }
 
   u32(value: number): this {
-    assert(Number.isInteger(value) && value >= 0 && value <= 0xffffffff, `${String(value)} must fit in uint32`);
+    if (!(Number.isInteger(value) && value >= 0 && value <= 0xffffffff)) throw outOfRange(value, "uint32");
     const at = this.#reserve(4);
     this.#view.setUint32(at, value);
     return this;
   }
 
   u64(value: bigint): this {
-    assert(value >= 0n && value <= U64_MAX, `${String(value)} must fit in uint64`);
+    if (!(value >= 0n && value <= U64_MAX)) throw outOfRange(value, "uint64");
     const at = this.#reserve(8);
     this.#view.setBigUint64(at, value);
     return this;
@@ -52,7 +57,8 @@ export class Writer {
 
   /** Writes fixed-length bytes, without a length prefix. */
   fixed(bytes: Uint8Array, length: number): this {
-    assert(bytes.length === length, `expected ${String(length)} bytes, got ${String(bytes.length)}`);
+    if (bytes.length !== length)
+      throw new AssertionError(`expected ${String(length)} bytes, got ${String(bytes.length)}`);
     const at = this.#reserve(length);
     this.#bytes.set(bytes, at);
     return this;

@@ -1,7 +1,7 @@
 import { keccak_256 } from "@noble/hashes/sha3.js";
-import { createKeccak, type IHasher } from "hash-wasm";
 
 import { concatBytes, fromHex, toHex, type Hex } from "../codec/hex.ts";
+import { KERNEL_INPUT_BYTES_MAX, kernels } from "./kernels.ts";
 
 declare const hashBrand: unique symbol;
 /** 32 bytes as lower-case 0x text, which can be compared with === and used as a key of a map. */
@@ -24,7 +24,7 @@ export function toHash(text: string): Hash {
 }
 
 export function hashFromBytes(bytes: Uint8Array): Hash {
-  return toHash(toHex(bytes));
+  return bytes.length === HASH_BYTES ? (toHex(bytes) as Hash) : toHash(toHex(bytes));
 }
 
 export function hashBytes(hash: Hash): Uint8Array {
@@ -51,20 +51,7 @@ export function packHashes(hashes: readonly Hash[]): Uint8Array {
 
 export const ZERO_HASH: Hash = toHash(`0x${"00".repeat(32)}`);
 
-/**
- * The WebAssembly implementation is several times faster than portable code. It takes a few milliseconds to load, and
- * web pages can forbid it. Awaiting it at the top level would prevent CommonJS programs from loading the SDK with
- * `require`.
- */
-let wasm: IHasher | undefined;
-createKeccak(256).then(
-  (loaded) => {
-    wasm = loaded;
-  },
-  () => undefined,
-);
-
-/** For inputs at least this long, OpenSSL 3.2 is a third faster than WebAssembly. */
+/** A single input at least this long goes to OpenSSL, because it cannot fill the lanes of the kernels. */
 const NATIVE_BYTES_MIN = 2_048;
 const native = nativeKeccak();
 
@@ -85,15 +72,18 @@ function nativeKeccak(): Incremental | undefined {
 
 /** keccak-256 as in Ethereum, which is not SHA3-256. */
 export function keccak256(...parts: readonly Uint8Array[]): Uint8Array {
-  if (native !== undefined && parts.some(({ length }) => length >= NATIVE_BYTES_MIN)) return native(parts);
-  if (wasm === undefined) return native?.(parts) ?? keccak256Portable(concatBytes(...parts));
-  wasm.init();
-  for (const part of parts) wasm.update(part);
-  return wasm.digest("binary");
+  let length = 0;
+  for (const part of parts) length += part.length;
+  const kernelBytesMax = native === undefined ? KERNEL_INPUT_BYTES_MAX : NATIVE_BYTES_MIN - 1;
+  if (kernels !== undefined && length <= kernelBytesMax) return kernels.hashOne(parts);
+  return native?.(parts) ?? keccak256Portable(concatBytes(...parts));
 }
 
 /** The packed hashes of many inputs, each after the byte `prefix` if there is one. This is faster than one call for each. */
 export function keccak256Many(inputs: readonly Uint8Array[], prefix?: number): Uint8Array {
+  if (kernels !== undefined && inputs.length > 1 && inputs.every(({ length }) => length <= KERNEL_INPUT_BYTES_MAX)) {
+    return kernels.hashMany(inputs, prefix);
+  }
   const packed = new Uint8Array(HASH_BYTES * inputs.length);
   const first = prefix === undefined ? new Uint8Array(0) : Uint8Array.of(prefix);
   for (const [index, input] of inputs.entries()) packed.set(keccak256(first, input), HASH_BYTES * index);

@@ -1,7 +1,8 @@
-import { concatBytes, equalBytes } from "../codec/hex.ts";
+import { equalBytes } from "../codec/hex.ts";
 import { Writer } from "../codec/writer.ts";
 import { assert } from "../runtime/assert.ts";
 import { HASH_BYTES, keccak256, keccak256Many } from "./hash.ts";
+import { kernels } from "./kernels.ts";
 
 /**
  * Merkle trees as in RFC 9162 section 2.1, but with keccak-256: leaves have the prefix 0x00 and nodes 0x01, the left subtree has the
@@ -24,13 +25,6 @@ export function leafHash(data: Uint8Array): Uint8Array {
 /** The packed leaf hashes of many inputs. */
 export function leafHashes(inputs: readonly Uint8Array[]): Uint8Array {
   return keccak256Many(inputs, 0x00);
-}
-
-/** The packed hashes of the nodes above packed pairs of nodes. */
-function nodeHashes(pairs: Uint8Array): Uint8Array {
-  const length = 2 * HASH_BYTES;
-  const inputs = Array.from({ length: pairs.length / length }, (_, i) => pairs.subarray(i * length, (i + 1) * length));
-  return keccak256Many(inputs, 0x01);
 }
 
 export function nodeHash(left: Uint8Array, right: Uint8Array): Uint8Array {
@@ -84,7 +78,15 @@ export function packedTree(leaves: Uint8Array): PackedTree {
 /** The level above packed nodes. A last node without a partner is carried up. */
 export function packedParents(level: Uint8Array): Uint8Array {
   const paired = level.length - (level.length % (2 * HASH_BYTES));
-  return concatBytes(nodeHashes(level.subarray(0, paired)), level.subarray(paired));
+  const above = new Uint8Array(level.length - paired / 2);
+  if (kernels !== undefined) kernels.hashPairs(level.subarray(0, paired), 0x01, above);
+  else {
+    for (let at = 0; at < paired; at += 2 * HASH_BYTES) {
+      above.set(keccak256(NODE_PREFIX, level.subarray(at, at + 2 * HASH_BYTES)), at / 2);
+    }
+  }
+  above.set(level.subarray(paired), paired / 2);
+  return above;
 }
 
 export function packedRoot({ levels }: PackedTree): Uint8Array {

@@ -61,9 +61,11 @@ function commitTo(
   layout: ShardLayout,
   known: ReadonlyMap<number, Uint8Array>,
 ): Dispersal {
-  const leafHashes = Array.from({ length: layout.total }, (_, index) => {
-    return known.get(index) ?? Merkle.leafHash(bytesOf(shards, layout, index));
-  });
+  const all = Array.from({ length: layout.total }, (_, index) => index);
+  const unknown = all.filter((index) => !known.has(index));
+  const computed = Merkle.leafHashes(unknown.map((index) => bytesOf(shards, layout, index)));
+  let at = 0;
+  const leafHashes = all.map((index) => known.get(index) ?? computed.slice(at, (at += HASH_BYTES)));
   const tree = Merkle.tree(leafHashes);
   const commitment = commitmentOf(payloadLengthBytes, Merkle.rootOf(tree));
   return { layout, commitment, payloadLengthBytes, shards, tree };

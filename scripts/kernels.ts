@@ -1,0 +1,49 @@
+import { spawnSync } from "node:child_process";
+import { createHash } from "node:crypto";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+
+/** Compiles `kernels.c` into `kernelsBinary.ts`. The binary is text in a module, so that every bundler carries it along. */
+
+const FOLDER = fileURLToPath(new URL("../src/base/crypto/", import.meta.url));
+/** Another version would produce other bytes. */
+const COMPILER = "clang-14";
+const FLAGS = [
+  ...["--target=wasm32", "-O3", "-msimd128", "-mbulk-memory", "-nostdlib", "-Wall", "-Werror"],
+  ...["-Wl,--no-entry", "-Wl,--strip-all", "-Wl,--export=__heap_base"],
+  // The memory is 9 MiB and cannot grow. Pages that are never touched cost nothing.
+  ...["-Wl,--initial-memory=9437184", "-Wl,--max-memory=9437184"],
+];
+
+/** Ties a binary to the source and the flags, so that a test can notice a stale one without a compiler. */
+export function fingerprintOf(base64: string): string {
+  const source = readFileSync(join(FOLDER, "kernels.c"), "utf8").replaceAll("\r", "");
+  return createHash("sha256")
+    .update(JSON.stringify([COMPILER, FLAGS, source, base64]))
+    .digest("hex");
+}
+
+function compile(): string {
+  const folder = mkdtempSync(join(tmpdir(), "crema-kernels-"));
+  try {
+    const output = join(folder, "kernels.wasm");
+    const run = spawnSync(COMPILER, [...FLAGS, "kernels.c", "-o", output], { cwd: FOLDER, encoding: "utf8" });
+    if (run.status === 0) return readFileSync(output, "base64");
+    const cause = run.error?.message ?? run.stderr;
+    throw new Error(`The kernels did not compile. They need the packages clang-14 and lld-14.\n${cause}`);
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+}
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) {
+  const base64 = compile();
+  const lines = [
+    "// Generated from kernels.c by `npm run build:kernels`. Do not edit.",
+    `export const KERNELS_FINGERPRINT = "${fingerprintOf(base64)}";`,
+    `export const KERNELS_BASE64 =\n  "${base64}";`,
+  ];
+  writeFileSync(join(FOLDER, "kernelsBinary.ts"), `${lines.join("\n")}\n`);
+}
