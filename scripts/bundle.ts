@@ -17,7 +17,7 @@ const SOURCES = ["src", "relayer", "deploy", "localnet"];
 const PROGRAMS = { crema: "src/cli/main.ts", gateway: "src/node/gateway/main.ts", relayer: "relayer/main.ts" };
 /** These have native code or files of their own, or are not installed. */
 const EXTERNAL =
-  /^(@chainsafe\/blst|classic-level|@electric-sql\/|@subspace\/|@bull-board\/|@aws-sdk\/|@valkey\/|pg$|bullmq|ioredis)/;
+  /^(@chainsafe\/blst|classic-level|@electric-sql\/|@bull-board\/|@aws-sdk\/|@valkey\/|pg$|bullmq|ioredis)/;
 /** A network that is still running may need an older bundle to restart a process. */
 const BUNDLES_MAX = 8;
 const GATEWAY_URL = 'new URL("../gateway/main.ts", import.meta.url)';

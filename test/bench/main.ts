@@ -12,6 +12,7 @@ for (const [name, description] of [
   ["wan", "finality across five regions, in virtual time"],
   ["join", "how long a new node takes to sync a long chain"],
   ["hostile", "latency under attack by outsiders or a dishonest member"],
+  ["kernels", "CPU time of hashing, trees and erasure coding"],
   ["network", "the network layer and the write-ahead log alone"],
   ["read", "how fast a client reads a sparse namespace"],
   ["page", "how quickly the page loads on a phone"],
