@@ -50,6 +50,18 @@ export function usesLease(envelope: Uint8Array): boolean {
   return envelope[0] === LEASED;
 }
 
+/** LEASE-14: fills the place of the signature if the transaction is signed with its batch. No key can make this signature. */
+export const SIGNED_IN_BATCH: Uint8Array = new Uint8Array(SIGNATURE_BYTES).fill(0xff);
+
+/** Whether the envelope names a lease, and relies on the signature of its batch. */
+export function isSignedInBatch(envelope: Uint8Array): boolean {
+  if (envelope[0] !== LEASED) return false;
+  for (let at = LEASED_OVERHEAD_BYTES - SIGNATURE_BYTES; at < LEASED_OVERHEAD_BYTES; at++) {
+    if (envelope[at] !== 0xff) return false;
+  }
+  return true;
+}
+
 export function leased(namespace: NamespaceId, data: Uint8Array, use: LeaseUse): Transaction {
   const envelope = new Writer(LEASED_OVERHEAD_BYTES + data.length)
     .u8(LEASED)

@@ -36,7 +36,11 @@ export function releasedStore(store: Store): Store {
 }
 
 function isNew(message: Message): boolean {
-  return message.type === "upgrades" || (message.type === "question" && message.question.kind === "record");
+  return (
+    message.type === "upgrades" ||
+    message.type === "batch" ||
+    (message.type === "question" && message.question.kind === "record")
+  );
 }
 
 export function releasedTransport(transport: Transport, limits: BlockLimits): Transport {

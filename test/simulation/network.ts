@@ -1,4 +1,5 @@
 import type { Random } from "../../src/base/runtime/random.ts";
+import { KINDS } from "../../src/node/mesh/message.ts";
 import {
   FIRST_RELEASE,
   type MessageHandler,
@@ -167,6 +168,9 @@ export class Network {
 
   #send(endpoint: Endpoint, to: PeerId, bytes: Uint8Array): SendResult {
     if (!endpoint.clock.isAlive) return { accepted: false, reason: "closed" };
+    // Like the real transport, so that the sender can fall back on an older form.
+    if (!this.#alive(to).every((theirs) => understands(theirs, bytes)))
+      return { accepted: false, reason: "not-understood" };
     this.counts.sent += 1;
     this.onSent?.(bytes);
     const { loss, duplication } = this.conditions;
@@ -190,9 +194,14 @@ export class Network {
       return;
     }
     for (const endpoint of this.#alive(to)) {
-      // The real transport sends a peer only the kinds of message that it has announced.
-      if (endpoint.versions === undefined && bytes[0] === FIRST_RELEASE.kinds) continue;
+      // The peer may have restarted with an older release since.
+      if (!understands(endpoint, bytes)) continue;
       if (!this.isSplit || endpoint.side === from.side) endpoint.handler?.(from.self, bytes.slice());
     }
   }
+}
+
+/** The first release lacks the newer kinds of message. Garbage of an unknown kind reaches everyone. */
+function understands({ versions }: Endpoint, [kind = 0]: Uint8Array): boolean {
+  return versions !== undefined || kind < FIRST_RELEASE.kinds || kind >= KINDS;
 }

@@ -11,7 +11,7 @@ import { cast, forkingCast } from "./committee.ts";
 import { below, pick, planFaults, type FaultCounts } from "./faults.ts";
 import { Halts } from "./halts.ts";
 import { Upgrades } from "./upgrades.ts";
-import { Users } from "./users.ts";
+import { Users, USERS_LEASE } from "./users.ts";
 import { judge, whileRunning } from "./verdict.ts";
 import { quickConfig, World, type ValidatorPlan } from "./world.ts";
 
@@ -95,6 +95,7 @@ export async function runScenario(seed: bigint, options: ScenarioOptions = {}): 
   const upgrades = new Upgrades(world, { startMs: START_MS, stabilizationMs, haltMs, honest: wellMeaning }, faults);
   const honest = wellMeaning.filter((index) => !upgrades.abandoned.includes(index));
   const violations: Violation[] = [];
+  world.l1.leases = [USERS_LEASE];
   world.start();
   planRotations(world, chance, stabilizationMs);
   await world.run(START_MS);

@@ -9,7 +9,7 @@ import type { Height } from "../../src/protocol/scalars.ts";
 /** A node without a gateway, with methods that let tests query its chain. */
 export interface ReadableNode extends Pick<
   Core,
-  "submit" | "signResume" | "evidence" | "resume" | "subscribe" | "sizes"
+  "submit" | "submitBatch" | "signResume" | "evidence" | "resume" | "subscribe" | "sizes"
 > {
   readonly core: Core;
   status(): Promise<NodeStatus>;
@@ -22,6 +22,7 @@ export function readable(core: Core): ReadableNode {
   return {
     core,
     submit: (transaction) => core.submit(transaction),
+    submitBatch: (batch) => core.submitBatch(batch),
     signResume: (request) => core.signResume(request),
     evidence: (from, limit) => core.evidence(from, limit),
     resume: () => core.resume(),

@@ -23,6 +23,7 @@ import * as Transaction from "../../src/protocol/Transaction.ts";
 import * as Vote from "../../src/protocol/Vote.ts";
 import { certificateOf } from "../support/certificateOf.ts";
 import { seededRandom } from "../support/seededRandom.ts";
+import { leaseBatches } from "./leaseBatches.ts";
 import * as rollup from "./rollup.ts";
 import { attendances, handoverRecords, upgrades } from "./upgrades.ts";
 
@@ -220,6 +221,7 @@ export function vectorFiles(): Readonly<Record<string, readonly Vector[]>> {
     handoverRecord: handoverRecords(),
     attendance: attendances(),
     payload: payloads(),
+    leaseBatch: leaseBatches(textHash("genesis")),
     statement: rollup.statements(),
     withSequencer: rollup.withSequencer(),
     withoutSequencer: rollup.withoutSequencer(),

@@ -2,6 +2,7 @@ import type { NodeStatus } from "../../protocol/api/health.ts";
 import type { PendingResume, ResumeRefusal, ResumeRequest } from "../../protocol/api/resume.ts";
 import type { SubmitOutcome } from "../../protocol/api/submission.ts";
 import type { UpgradeRefusal, UpgradeStatus } from "../../protocol/api/upgrades.ts";
+import type { Batch } from "../../protocol/Batch.ts";
 import type { Committee } from "../../protocol/Committee.ts";
 import { honoured } from "../../protocol/Lease.ts";
 import * as Rules from "../../protocol/Rules.ts";
@@ -116,6 +117,7 @@ export class Core {
     engine.mesh.listen({
       epoch: (from, message, bytes) => router.route(from, message, bytes),
       transactions: (from, transactions) => intake.forwarded(from, transactions),
+      batch: (from, batch) => intake.forwardedBatch(from, batch),
       resumes: (from, votes) => resumption.receive(from, votes),
       upgrades: (from, signatures) => engine.upgrades.receive(from, signatures),
       answer: (question, from) => served.answer(question, from),
@@ -129,6 +131,11 @@ export class Core {
   /** Submits a transaction from the user at the address `sender`. */
   submit(transaction: Transaction, sender?: string): Promise<SubmitOutcome> {
     return this.#parts.intake.fromUser(transaction, sender);
+  }
+
+  /** Submits a batch from the user at the address `sender`, and resolves to one outcome for each envelope. */
+  submitBatch(batch: Batch, sender?: string): Promise<readonly SubmitOutcome[]> {
+    return this.#parts.intake.batchFromUser(batch, sender);
   }
 
   /** Answers a request from a node that is not in the mesh. */

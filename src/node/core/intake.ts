@@ -2,22 +2,32 @@ import { sleep } from "../../base/runtime/clock.ts";
 import type { Supervisor } from "../../base/runtime/supervisor.ts";
 import { timeLimit } from "../../base/runtime/timeLimit.ts";
 import type { SubmitOutcome } from "../../protocol/api/submission.ts";
+import * as Batch from "../../protocol/Batch.ts";
 import { hasRecords } from "../../protocol/Rules.ts";
 import { GENESIS_HEIGHT } from "../../protocol/scalars.ts";
-import type { Transaction } from "../../protocol/Transaction.ts";
+import { hash as hashOf, isSignedInBatch, type Transaction } from "../../protocol/Transaction.ts";
 import type { ChainStore } from "../chain/chainStore.ts";
 import type { Environment } from "../engine/environment.ts";
 import type { Included } from "../engine/included.ts";
 import type { Pool } from "../engine/pool.ts";
+import { BatchProof } from "../mempool/batchProof.ts";
 import * as Mempool from "../mempool/mempool.ts";
 import type { Mesh } from "../mesh/mesh.ts";
 import type { PeerId } from "../network/transport.ts";
 import type { Fetcher } from "../sync/fetcher.ts";
 import type { Present, Stage } from "./activity.ts";
-import { acceptForwarded, RETRY_AFTER_MS, ROOM_RETRY_MS, submit, type SubmissionPorts } from "./submissions.ts";
+import {
+  acceptForwarded,
+  RETRY_AFTER_MS,
+  ROOM_RETRY_MS,
+  slicesOf,
+  submit,
+  submitBatch,
+  type SubmissionPorts,
+} from "./submissions.ts";
 
-/** Transactions are processed in batches of this size so that other work can run in between. */
-const BATCH_SIZE = 16;
+/** How many transactions are relayed at once. */
+const RELAYED_MAX = 16;
 /** How long to look for a member that accepts a relayed transaction. */
 const RELAY_TIMEOUT_MS = 5_000;
 /** How often a node without a seat resends its pending transactions to a member. */
@@ -73,6 +83,53 @@ export class Intake {
     return kept.kind === "accepted" ? kept : outcome;
   }
 
+  /** Like `fromUser`, with one outcome for each envelope. A member handles the whole batch as one item of work. */
+  batchFromUser(batch: Batch.Batch, sender?: string): Promise<readonly SubmitOutcome[]> {
+    const { present, mesh, pool } = this.#ports;
+    const forAll = (outcome: SubmitOutcome): SubmitOutcome[] => batch.envelopes.map(() => outcome);
+    const bytes = Batch.bytesOf(batch);
+    // Leaders would penalize this node for forwarding a larger one.
+    if (batch.envelopes.length > Batch.TRANSACTIONS_MAX || bytes > Batch.BYTES_MAX) {
+      const limit = `${String(Batch.TRANSACTIONS_MAX)} transactions and ${String(Batch.BYTES_MAX)} bytes`;
+      return Promise.resolve(forAll({ kind: "invalid", reason: `a batch may have at most ${limit}` }));
+    }
+    const { kind } = present.activity;
+    if (kind === "following" || kind === "catching-up") return this.#relayBatch(batch, sender);
+    const reason = NOT_READY[present.stage()];
+    if (reason !== undefined)
+      return Promise.resolve(forAll({ kind: "not-ready", reason, retryAfterMs: RETRY_AFTER_MS }));
+    return new Promise((resolve) => {
+      const isTaken = mesh.work(mesh.self, "block", bytes, () => {
+        const { outcomes, accepted, signed } = submitBatch(this.#gates, batch, mesh.self, sender);
+        if (accepted.length > 0) {
+          pool.forwarding.submitted(accepted, signed);
+          present.epoch?.wake();
+        }
+        resolve(outcomes);
+      });
+      if (!isTaken) resolve(forAll({ kind: "overloaded", retryAfterMs: ROOM_RETRY_MS }));
+    });
+  }
+
+  /** Members take relayed transactions one by one. After one that must be sent again, the rest are not tried. */
+  async #relayBatch({ namespace, envelopes }: Batch.Batch, sender?: string): Promise<SubmitOutcome[]> {
+    const outcomes: SubmitOutcome[] = [];
+    let ending: SubmitOutcome | undefined;
+    for (const group of groupsOf(envelopes)) {
+      const relayed = group.map(async (envelope): Promise<SubmitOutcome> => {
+        if (ending !== undefined) return ending;
+        if (!isSignedInBatch(envelope)) return this.fromUser({ namespace, envelope: new Uint8Array(envelope) }, sender);
+        const hash = hashOf({ envelope });
+        if (Mempool.knows(this.#ports.pool.mempool, namespace, hash)) return { kind: "duplicate", hash };
+        return { kind: "invalid", reason: Batch.NEEDS_OWN_SIGNATURE };
+      });
+      const given = await Promise.all(relayed);
+      ending = given.find(({ kind }) => kind === "overloaded" || kind === "not-ready");
+      outcomes.push(...given);
+    }
+    return outcomes;
+  }
+
   /** Admits a transaction without relaying it. It counts against the quota of `payer`. */
   accept(transaction: Transaction, payer: PeerId, sender?: string): Promise<SubmitOutcome> {
     const { present, mesh } = this.#ports;
@@ -91,16 +148,22 @@ export class Intake {
   }
 
   /** GOSSIP-1: takes transactions that a member has accepted, and has sent here because this node leads soon. */
-  forwarded(from: PeerId, transactions: readonly Transaction[]): void {
+  forwarded(from: PeerId, transactions: readonly Transaction[], proof?: BatchProof): void {
     const { present, mesh } = this.#ports;
-    for (const batch of batchesOf(transactions)) {
-      const bytes = batch.reduce((sum, { envelope }) => sum + envelope.length, 0);
+    for (const slice of slicesOf(transactions)) {
+      const bytes = slice.reduce((sum, { envelope }) => sum + envelope.length, 0);
       mesh.work(from, "bulk", bytes, () => {
-        const isNew = acceptForwarded(this.#gates, batch, from);
+        const isNew = acceptForwarded(this.#gates, slice, from, proof);
         if (isNew === undefined) mesh.penalize(from, "invalid-message", "transaction");
         if (isNew === true) present.epoch?.wake();
       });
     }
+  }
+
+  /** Like `forwarded`, for transactions that come with their batch's signature. */
+  forwardedBatch(from: PeerId, { namespace, envelopes, signed }: Batch.Batch): void {
+    const transactions = envelopes.map((envelope) => ({ namespace, envelope }));
+    this.forwarded(from, transactions, signed && new BatchProof(this.#ports.pool.leases, namespace, signed));
   }
 
   /**
@@ -114,8 +177,8 @@ export class Intake {
       const { height } = chain;
       if (pool.forwarding.waiting().length > 0) await included.rememberNewest(known);
       known = height;
-      for (const batch of batchesOf(pool.forwarding.waiting())) {
-        await Promise.all(batch.map((transaction) => this.#relay(transaction, signal)));
+      for (const group of groupsOf(pool.forwarding.waiting())) {
+        await Promise.all(group.map((transaction) => this.#relay(transaction, signal)));
       }
       Mempool.expire(pool.mempool, clock.monotonicMs());
       await sleep(clock, RELAY_INTERVAL_MS, signal);
@@ -127,7 +190,7 @@ export class Intake {
     const outcome = submit(gates, transaction, payer, sender);
     if (outcome.kind !== "accepted") return outcome;
     const { transaction: hashed, ...accepted } = outcome;
-    this.#ports.pool.forwarding.submitted(hashed);
+    this.#ports.pool.forwarding.submitted([hashed]);
     return accepted;
   }
 
@@ -150,6 +213,6 @@ export class Intake {
   }
 }
 
-function* batchesOf(transactions: readonly Transaction[]): Generator<readonly Transaction[]> {
-  for (let at = 0; at < transactions.length; at += BATCH_SIZE) yield transactions.slice(at, at + BATCH_SIZE);
+function* groupsOf<T>(items: readonly T[]): Generator<readonly T[]> {
+  for (let at = 0; at < items.length; at += RELAYED_MAX) yield items.slice(at, at + RELAYED_MAX);
 }

@@ -1,12 +1,16 @@
+import { hashAt } from "../../base/crypto/hash.ts";
+import { leafHashes } from "../../base/crypto/merkle.ts";
 import type { Clock } from "../../base/runtime/clock.ts";
 import type { SubmitOutcome } from "../../protocol/api/submission.ts";
+import type { Batch, BatchSignature } from "../../protocol/Batch.ts";
 import type { BlockLimits } from "../../protocol/ClusterConfig.ts";
 import * as HandoverIndex from "../../protocol/HandoverIndex.ts";
 import * as HandoverRecord from "../../protocol/HandoverRecord.ts";
 import * as Transaction from "../../protocol/Transaction.ts";
-import type { BlockBudget } from "../engine/blockBudget.ts";
+import { RECENT_MS, type BlockBudget } from "../engine/blockBudget.ts";
 import type { Bandwidth } from "../mempool/bandwidth.ts";
-import type { LeaseBook } from "../mempool/leases.ts";
+import { BatchProof } from "../mempool/batchProof.ts";
+import type { Claim, ClaimResult, LeaseBook } from "../mempool/leases.ts";
 import * as Mempool from "../mempool/mempool.ts";
 import type { PeerId } from "../network/transport.ts";
 
@@ -23,6 +27,12 @@ export const PASSED_OVER_MAX = 3;
 /** The same limit for a lease's queue. It is higher because other senders may have filled the blocks. */
 export const LEASE_PASSED_OVER_MAX = 6;
 
+/** Transactions are hashed in slices of this size. A slice of forwarded ones is also one item of work. */
+const SLICE_TRANSACTIONS = 128;
+const SLICE_BYTES = 128 * 1024;
+/** A transaction with its own lease signature counts as this many, because checking it takes far longer. */
+const SIGNED_WEIGHT = 8;
+
 export interface SubmissionPorts {
   readonly clock: Clock;
   readonly limits: BlockLimits;
@@ -38,17 +48,100 @@ export type Accepted = Extract<SubmitOutcome, { kind: "accepted" }> & {
   readonly transaction: Mempool.HashedTransaction;
 };
 
+type Refused = Exclude<SubmitOutcome, { kind: "accepted" }>;
+
 /**
  * Adds a user's transaction to the mempool, or returns why it was rejected. All users share the queue `source`, and
  * `sender` tells them apart.
  */
 export function submit(
-  { clock, limits, hasRecords = false, mempool, leases, budget, bandwidth }: SubmissionPorts,
+  ports: SubmissionPorts,
   transaction: Transaction.Transaction,
   source: PeerId,
   sender: string = source,
-): Accepted | Exclude<SubmitOutcome, { kind: "accepted" }> {
-  const { envelope, namespace } = transaction;
+): Accepted | Refused {
+  const fault = faultOf(ports, transaction);
+  if (fault !== undefined) return fault;
+  const claimed = ports.leases.claim(transaction, BigInt(ports.clock.wallMs()));
+  if (!claimed.ok) {
+    // A user who has lost the stream can still wait for a transaction that came in a batch.
+    const isKnown = Transaction.isSignedInBatch(transaction.envelope) && Mempool.has(ports.mempool, transaction);
+    return isKnown ? { kind: "duplicate", hash: Transaction.hash(transaction) } : invalid(claimed);
+  }
+  const admission = new Admission(ports, source, sender);
+  const charge = admission.find(transaction, claimed.claim);
+  // A transaction that is already pending needs no extra space.
+  if (charge === undefined && !Mempool.has(ports.mempool, transaction)) return overloaded();
+  const hashed = { ...transaction, hash: Transaction.hash(transaction) };
+  const lease = claimed.claim?.lease;
+  const refused = admission.add(hashed, claimed.claim, charge);
+  return refused ?? { kind: "accepted", transaction: hashed, ...(lease && { lease: lease.id }) };
+}
+
+export interface SubmittedBatch {
+  /** One for each envelope. */
+  readonly outcomes: readonly SubmitOutcome[];
+  readonly accepted: readonly Mempool.HashedTransaction[];
+  /** The batch's signature, if it is valid. */
+  readonly signed: BatchSignature | undefined;
+}
+
+/**
+ * MEM-6: like `submit` for each envelope in turn. Once one finds no room or may not use its lease, the rest are refused for the same
+ * reason, unread. A refusal is therefore cheap, and no transaction overtakes an earlier one that has to be sent again.
+ */
+export function submitBatch(
+  ports: SubmissionPorts,
+  { namespace, envelopes, signed }: Batch,
+  source: PeerId,
+  sender: string = source,
+): SubmittedBatch {
+  const { clock, leases, mempool } = ports;
+  const wallMs = BigInt(clock.wallMs());
+  const admission = new Admission(ports, source, sender);
+  const proof = signed && new BatchProof(leases, namespace, signed);
+  const accepted: Mempool.HashedTransaction[] = [];
+  // Equal outcomes share one object, which crosses the pipe to the gateway only once.
+  let taken: Extract<SubmitOutcome, { kind: "accepted" }> = { kind: "accepted" };
+  let ending: Refused | undefined;
+
+  function judge(given: Transaction.Transaction, leaves: Uint8Array, index: number): SubmitOutcome {
+    const fault = faultOf(ports, given);
+    if (fault !== undefined) return fault;
+    const hash = hashAt(leaves, index);
+    const isInBatch = Transaction.isSignedInBatch(given.envelope);
+    // Anybody can replay signed transactions, which must not cost a check each.
+    const isSigned = !isInBatch && Transaction.usesLease(given.envelope);
+    if (isSigned && Mempool.knows(mempool, namespace, hash)) return { kind: "duplicate", hash };
+    const claimed = leases.claim(given, wallMs, isInBatch ? proof?.leaseOf(hash, leaves, index) : undefined);
+    if (!claimed.ok) return (ending = invalid(claimed));
+    const charge = admission.find(given, claimed.claim);
+    if (charge === undefined && !Mempool.knows(mempool, namespace, hash)) return (ending = overloaded());
+    // A view would keep the whole message in memory.
+    const transaction = { namespace, envelope: new Uint8Array(given.envelope), hash };
+    const refused = admission.add(transaction, claimed.claim, charge);
+    if (refused?.kind === "overloaded") ending = refused;
+    if (refused !== undefined) return refused;
+    accepted.push(transaction);
+    const lease = claimed.claim?.lease.id;
+    if (taken.lease !== lease) taken = { kind: "accepted", ...(lease !== undefined && { lease }) };
+    return taken;
+  }
+
+  const outcomes: SubmitOutcome[] = [];
+  const isOpen = (): boolean => ending === undefined;
+  for (const slice of slicesOf(envelopes.map((envelope) => ({ namespace, envelope })))) {
+    const leaves = leafHashes(isOpen() ? slice.map(({ envelope }) => envelope) : []);
+    for (const [index, transaction] of slice.entries()) outcomes.push(ending ?? judge(transaction, leaves, index));
+  }
+  return { outcomes, accepted, signed: accepted.length === 0 ? undefined : proof?.verified() };
+}
+
+/** Why no block may contain a user's transaction. */
+function faultOf(
+  { limits, hasRecords = false }: SubmissionPorts,
+  { namespace, envelope }: Transaction.Transaction,
+): Refused | undefined {
   const { transactionBytesMax: maximum } = limits;
   if (namespace === HandoverIndex.NAMESPACE) {
     return { kind: "invalid", reason: `namespace ${String(namespace)} is reserved for the index of handovers` };
@@ -58,27 +151,82 @@ export function submit(
   }
   if (envelope.length > maximum) return { kind: "too-large", bytes: envelope.length, maximum };
   const opened = Transaction.open(envelope);
-  if (!opened.ok) return { kind: "invalid", reason: JSON.stringify(opened.fault) };
-  const claimed = leases.claim(transaction, BigInt(clock.wallMs()));
-  if (!claimed.ok) return { kind: "invalid", reason: claimed.reason };
-  const queue = claimed.claim ?? { source: queueOf(source, transaction), untilMs: 0n };
-  const passedOverMax = claimed.claim === undefined ? PASSED_OVER_MAX : LEASE_PASSED_OVER_MAX;
-  if (Mempool.passedOver(mempool, queue.source) >= passedOverMax) return overloaded();
-  // Without this cap, a burst could queue many blocks' worth of data before any transaction is passed over.
-  const shared = Math.max(Math.min(budget.bytes / 2, ROOM_BYTES), budget.recentBytes);
-  // Only one large transaction may be pending at a time.
-  const room = envelope.length > LARGE_BYTES ? 1 : shared;
-  const lease = claimed.claim?.lease;
-  const waitingBytes = Mempool.waitingBytes(mempool, queue.source);
-  const charge = bandwidth.find({ sender, bytes: envelope.length, lease, waitingBytes });
-  const isFull = charge === undefined || (lease === undefined && waitingBytes >= room);
-  // A transaction that is already pending needs no extra space.
-  if (isFull && !Mempool.has(mempool, transaction)) return overloaded();
-  const hashed = { ...transaction, hash: Transaction.hash(transaction) };
-  const refusal = Mempool.add(mempool, hashed, queue.source, clock.monotonicMs(), queue.untilMs);
-  if (refusal !== undefined) return outcomeOf(refusal);
-  charge?.();
-  return { kind: "accepted", transaction: hashed, ...(lease && { lease: lease.id }) };
+  return opened.ok ? undefined : { kind: "invalid", reason: JSON.stringify(opened.fault) };
+}
+
+/** LOAD-2: finds room for the transactions of one submission. It looks at each queue once, so a batch counts as one transaction. */
+class Admission {
+  readonly #ports: SubmissionPorts;
+  readonly #source: PeerId;
+  readonly #sender: string;
+  readonly #nowMs: number;
+  /** How many more bytes of envelopes each queue takes. */
+  readonly #rooms = new Map<string, number>();
+
+  constructor(ports: SubmissionPorts, source: PeerId, sender: string) {
+    this.#ports = ports;
+    this.#source = source;
+    this.#sender = sender;
+    this.#nowMs = ports.clock.monotonicMs();
+  }
+
+  /** Returns the function that charges for the transaction, or undefined if there is no room or bandwidth. */
+  find(transaction: Transaction.Transaction, claim: Claim | undefined): (() => void) | undefined {
+    const { mempool, bandwidth } = this.#ports;
+    const queue = claim?.source ?? queueOf(this.#source, transaction);
+    const bytes = transaction.envelope.length;
+    const room = this.#rooms.get(queue) ?? this.#roomIn(queue, bytes, claim);
+    this.#rooms.set(queue, room);
+    if (room <= 0) return undefined;
+    const waitingBytes = Mempool.waitingBytes(mempool, queue);
+    return bandwidth.find({ sender: this.#sender, bytes, lease: claim?.lease, waitingBytes });
+  }
+
+  /** Adds the transaction, and charges for it if it is new. */
+  add(
+    transaction: Mempool.HashedTransaction,
+    claim: Claim | undefined,
+    charge: (() => void) | undefined,
+  ): Refused | undefined {
+    if (charge === undefined) return { kind: "duplicate", hash: transaction.hash };
+    const queue = claim?.source ?? queueOf(this.#source, transaction);
+    const refusal = Mempool.add(this.#ports.mempool, transaction, queue, this.#nowMs, claim?.untilMs);
+    if (refusal !== undefined) return outcomeOf(refusal);
+    charge();
+    this.#rooms.set(queue, (this.#rooms.get(queue) ?? 0) - transaction.envelope.length);
+    return undefined;
+  }
+
+  #roomIn(queue: string, bytes: number, claim: Claim | undefined): number {
+    const { mempool, budget } = this.#ports;
+    const passedOverMax = claim === undefined ? PASSED_OVER_MAX : LEASE_PASSED_OVER_MAX;
+    // Blocks that were already on their way also count as passing over, so the count alone would refuse a load that is carried.
+    const isLate = Mempool.waitedMs(mempool, queue, this.#nowMs) >= RECENT_MS;
+    if (isLate && Mempool.passedOver(mempool, queue) >= passedOverMax) return 0;
+    if (claim !== undefined) return Infinity;
+    // Without this cap, a burst could queue many blocks' worth of data before any transaction is passed over.
+    const shared = Math.max(Math.min(budget.bytes / 2, ROOM_BYTES), budget.recentBytes);
+    // Only one large transaction may be pending at a time.
+    return (bytes > LARGE_BYTES ? 1 : shared) - Mempool.waitingBytes(mempool, queue);
+  }
+}
+
+/** Splits transactions into slices that each take a millisecond or two. */
+export function* slicesOf(
+  transactions: readonly Transaction.Transaction[],
+): Generator<readonly Transaction.Transaction[]> {
+  let [from, weight, bytes] = [0, 0, 0];
+  for (const [index, { envelope }] of transactions.entries()) {
+    weight += Transaction.usesLease(envelope) && !Transaction.isSignedInBatch(envelope) ? SIGNED_WEIGHT : 1;
+    bytes += envelope.length;
+    if (weight < SLICE_TRANSACTIONS && bytes < SLICE_BYTES && index + 1 < transactions.length) continue;
+    yield transactions.slice(from, index + 1);
+    [from, weight, bytes] = [index + 1, 0, 0];
+  }
+}
+
+function invalid({ reason }: Extract<ClaimResult, { ok: false }>): Refused {
+  return { kind: "invalid", reason };
 }
 
 function queueOf(source: PeerId, { envelope, namespace }: Transaction.Transaction): string {
@@ -87,11 +235,11 @@ function queueOf(source: PeerId, { envelope, namespace }: Transaction.Transactio
   return namespace === HandoverIndex.LISTED ? `${source} listed` : source;
 }
 
-function overloaded(): Exclude<SubmitOutcome, { kind: "accepted" }> {
+function overloaded(): Refused {
   return { kind: "overloaded", retryAfterMs: ROOM_RETRY_MS };
 }
 
-function outcomeOf(refusal: Mempool.Refusal): Exclude<SubmitOutcome, { kind: "accepted" }> {
+function outcomeOf(refusal: Mempool.Refusal): Refused {
   switch (refusal.code) {
     case "known":
     case "already-included":
@@ -103,28 +251,40 @@ function outcomeOf(refusal: Mempool.Refusal): Exclude<SubmitOutcome, { kind: "ac
   }
 }
 
-/** Adds transactions that a member has forwarded. Returns whether any is new, or undefined if one is malformed. */
+/**
+ * Adds transactions that a member has forwarded, with the `proof` of their batch if it is signed. Returns whether any is new, or undefined
+ * if one is malformed.
+ */
 export function acceptForwarded(
   { clock, limits, hasRecords = false, mempool, leases }: Omit<SubmissionPorts, "budget" | "bandwidth">,
   transactions: readonly Transaction.Transaction[],
   from: PeerId,
+  proof?: BatchProof,
 ): boolean | undefined {
+  const isMalformed = ({ namespace, envelope }: Transaction.Transaction): boolean =>
+    namespace === HandoverIndex.NAMESPACE || !Transaction.open(envelope).ok;
+  if (transactions.some(isMalformed)) return undefined;
+  // UPGRADE-9: the sender may know rules with a higher limit, or may not have seen the handover that closed the records' namespace.
+  // Hashing is what costs time, so this comes first.
+  const wanted = transactions.filter(
+    ({ namespace, envelope }) =>
+      envelope.length <= limits.transactionBytesMax && !(hasRecords && namespace === HandoverRecord.NAMESPACE),
+  );
+  const leaves = leafHashes(wanted.map(({ envelope }) => envelope));
+  const [wallMs, nowMs] = [BigInt(clock.wallMs()), clock.monotonicMs()];
   let isNew = false;
-  for (const transaction of transactions) {
-    const isOurs = transaction.namespace === HandoverIndex.NAMESPACE;
-    if (isOurs || !Transaction.open(transaction.envelope).ok) return undefined;
-    // The sender may not have seen the handover that closed this namespace.
-    if (hasRecords && transaction.namespace === HandoverRecord.NAMESPACE) continue;
-    // UPGRADE-9: the sender may know rules with a higher limit. Hashing is what costs time, so this comes first.
-    if (transaction.envelope.length > limits.transactionBytesMax) continue;
+  for (const [index, transaction] of wanted.entries()) {
+    const { namespace, envelope } = transaction;
+    const hash = hashAt(leaves, index);
+    const signedInBatch = Transaction.isSignedInBatch(envelope) ? proof?.leaseOf(hash, leaves, index) : undefined;
     // The sender may have seen a lease on L1 that this node does not know yet. The transaction then joins the sender's queue.
-    const claimed = leases.claim(transaction, BigInt(clock.wallMs()));
-    const { source, untilMs } = (claimed.ok ? claimed.claim : undefined) ?? {
-      source: queueOf(from, transaction),
-      untilMs: 0n,
-    };
-    const hashed = { ...transaction, hash: Transaction.hash(transaction) };
-    if (Mempool.add(mempool, hashed, source, clock.monotonicMs(), untilMs) === undefined) isNew = true;
+    const claimed = leases.claim(transaction, wallMs, signedInBatch);
+    const claim = claimed.ok ? claimed.claim : undefined;
+    // A view would keep the whole message in memory.
+    const isView = envelope.length < envelope.buffer.byteLength;
+    const hashed = { namespace, envelope: isView ? new Uint8Array(envelope) : envelope, hash };
+    const queue = claim?.source ?? queueOf(from, transaction);
+    if (Mempool.add(mempool, hashed, queue, nowMs, claim?.untilMs) === undefined) isNew = true;
   }
   return isNew;
 }

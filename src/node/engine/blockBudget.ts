@@ -8,11 +8,11 @@ export const FIRST_BYTES = 512 * 1024;
 /** The minimum budget. */
 export const BUDGET_BYTES_MIN = 32 * 1024;
 /** A block that becomes final within this time is never considered slow. */
-export const FAST_MS = 200;
+export const FAST_MS = 300;
 /** A block is slow if it takes this many times as long as the fastest one. */
 const SLOW_FACTOR = 1.5;
 /** LOAD-2: the target time from accepting a transaction to finalizing it. */
-export const RECENT_MS = 250;
+export const RECENT_MS = 400;
 /** How long to remember the time of the fastest block. */
 export const BEST_TIME_MS = 10 * 60 * 1000;
 

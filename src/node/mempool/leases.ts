@@ -1,7 +1,9 @@
 import { verifyEd25519Native } from "../../base/crypto/ed25519Native.ts";
 import type { Hash } from "../../base/crypto/hash.ts";
 import { TokenBucket } from "../../base/runtime/tokenBucket.ts";
+import * as Batch from "../../protocol/Batch.ts";
 import type { Lease } from "../../protocol/Lease.ts";
+import type { NamespaceId } from "../../protocol/scalars.ts";
 import * as Transaction from "../../protocol/Transaction.ts";
 
 /** A transaction in a block that names a lease. */
@@ -29,13 +31,13 @@ export type ClaimResult =
 export const EXPIRY_MS_MAX = 60_000n;
 /** A token bucket holds this many milliseconds' worth of bandwidth. */
 const BUCKET_MS = 1_000;
-/**
- * Each block refills the buckets by at least this much time, because header time barely advances after a clock error.
- */
-const FILL_MS_MIN = 50;
+/** After a clock error, header time advances by only a millisecond a block. Such a block refills the buckets by this much instead. */
+const STALLED_FILL_MS = 50;
 
 interface Account {
   readonly lease: Lease;
+  /** The name of its queue. */
+  readonly source: string;
   /** Runs on `LeaseBook.#filledMs`. A large transaction can make its level negative. */
   readonly bucket: TokenBucket;
 }
@@ -69,15 +71,17 @@ export class LeaseBook {
     for (const lease of leases) {
       const bucket = before.get(lease.id)?.bucket ?? new TokenBucket(lease.bytesPerSecond, BUCKET_MS);
       bucket.perSecond = lease.bytesPerSecond;
-      this.#accounts.set(lease.id, { lease, bucket });
+      this.#accounts.set(lease.id, { lease, source: sourceOf(lease.id), bucket });
     }
   }
 
   /**
    * Checks whether a submission may use the lease that it names. If the authorization or the lease has expired, the
-   * submission is treated as free traffic, so a rollup keeps running between two leases.
+   * submission is treated as free traffic, so a rollup keeps running between two leases. `signedInBatch` is the lease whose
+   * submitter has signed the transaction with its batch.
    */
-  claim(transaction: Transaction.Transaction, nowMs: bigint): ClaimResult {
+  claim(transaction: Transaction.Transaction, nowMs: bigint, signedInBatch?: bigint): ClaimResult {
+    if (!Transaction.usesLease(transaction.envelope)) return { ok: true, claim: undefined };
     const opened = Transaction.open(transaction.envelope);
     const use = opened.ok ? opened.use : undefined;
     const account = use === undefined ? undefined : this.#accounts.get(use.lease);
@@ -87,17 +91,28 @@ export class LeaseBook {
     }
     if (account === undefined) return { ok: true, claim: undefined };
     const { namespace } = account.lease;
-    const name = `lease ${String(use.lease)}`;
     if (namespace !== transaction.namespace) {
-      return { ok: false, reason: `${name} is for namespace ${String(namespace)}` };
+      return { ok: false, reason: `lease ${String(use.lease)} is for namespace ${String(namespace)}` };
     }
     // Even a late or early submission is checked. Its block may have another time, and the lease would pay for a forgery.
-    if (!this.#isSigned(account, transaction, opened.data, use)) {
-      const remedy = "sign with the key that the lease names on L1, or change it with Leases.setSubmitter";
-      return { ok: false, reason: `the submitter of ${name} did not sign this: ${remedy}` };
-    }
+    if (Transaction.isSignedInBatch(transaction.envelope)) {
+      // LEASE-17: header time never goes back, so no block can charge the lease for this any more.
+      if (use.expiryMs < (this.#newestMs ?? 0n)) return { ok: true, claim: undefined };
+      if (opened.data.length > Batch.SIGNED_DATA_BYTES_MAX) {
+        const reason = `data of more than ${String(Batch.SIGNED_DATA_BYTES_MAX)} bytes needs its own lease signature`;
+        return { ok: false, reason };
+      }
+      if (signedInBatch !== use.lease) return notSigned(use.lease, "a batch with this transaction");
+    } else if (!this.#isSigned(account, transaction, opened.data, use)) return notSigned(use.lease, "this");
     if (use.expiryMs <= nowMs || !isActive(account.lease, nowMs)) return { ok: true, claim: undefined };
-    return { ok: true, claim: { lease: account.lease, source: sourceOf(use.lease), untilMs: use.expiryMs } };
+    return { ok: true, claim: { lease: account.lease, source: account.source, untilMs: use.expiryMs } };
+  }
+
+  /** LEASE-14: whether the submitter of a known lease has signed these hashes. */
+  isBatchSigned(namespace: NamespaceId, signed: Batch.BatchSignature): boolean {
+    const lease = this.#accounts.get(signed.lease)?.lease;
+    if (lease?.namespace !== namespace) return false;
+    return verifyEd25519Native(lease.submitter, Batch.leaseMessage(this.#genesis, namespace, signed), signed.signature);
   }
 
   /** Whether a transaction in a block with this timestamp names a lease that it could use. The signature is not checked. */
@@ -183,12 +198,17 @@ export class LeaseBook {
   }
 }
 
+function notSigned(lease: bigint, what: string): ClaimResult {
+  const remedy = "sign with the key that the lease names on L1, or change it with Leases.setSubmitter";
+  return { ok: false, reason: `the submitter of lease ${String(lease)} did not sign ${what}: ${remedy}` };
+}
+
 function isActive({ fromMs, untilMs }: Lease, atMs: bigint): boolean {
   return fromMs <= atMs && atMs < untilMs;
 }
 
 function fillMs(from: bigint, to: bigint): number {
-  return Math.max(FILL_MS_MIN, Math.min(BUCKET_MS, Number(to - from)));
+  return to - from <= 1n ? STALLED_FILL_MS : Math.min(BUCKET_MS, Number(to - from));
 }
 
 /** Names a lease's queue. The other queues are named after node keys. */

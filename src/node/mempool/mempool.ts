@@ -2,10 +2,10 @@ import { crc32 } from "node:zlib";
 
 import type { Hash } from "../../base/crypto/hash.ts";
 import { expectPresent } from "../../base/runtime/assert.ts";
-import { keepNewest } from "../../base/runtime/keepNewest.ts";
 import * as HandoverIndex from "../../protocol/HandoverIndex.ts";
 import type { NamespaceId } from "../../protocol/scalars.ts";
-import { keyOf, type Transaction } from "../../protocol/Transaction.ts";
+import { hash as transactionHash, keyOf, type Transaction } from "../../protocol/Transaction.ts";
+import { FinalKeys } from "./finalKeys.ts";
 
 /** A transaction with its `Transaction.hash`. */
 export interface HashedTransaction extends Transaction {
@@ -18,7 +18,7 @@ export interface Limits {
   /** The maximum envelope size. */
   readonly maxTransactionBytes: number;
   readonly lifetimeMs: number;
-  /** How many included transactions are remembered. */
+  /** How many included transactions are remembered, at least. */
   readonly maxIncluded: number;
 }
 
@@ -26,11 +26,15 @@ export const DEFAULT_LIMITS: Limits = {
   maxBytes: 64 * 1024 * 1024,
   maxTransactionBytes: 8 * 1024 * 1024,
   lifetimeMs: 10 * 60 * 1000,
-  maxIncluded: 262_144,
+  // LEASE-9: more than the minute that a lease's signature lasts, at 20,000 transactions a second. It takes up to 30 MiB.
+  maxIncluded: 1_310_720,
 };
 
 /** The overhead charged for each transaction, so that tiny ones cannot exhaust memory. */
 export const ENTRY_BYTES = 512;
+
+/** A shorter envelope is hashed faster than it is looked up. */
+export const LOOKED_UP_BYTES_MIN = 1_024;
 
 interface Entry {
   readonly transaction: HashedTransaction;
@@ -45,8 +49,8 @@ interface Entry {
   readonly crowded: number;
   /** The length of the envelope plus `ENTRY_BYTES`. */
   readonly bytes: number;
-  /** The CRC-32 of the envelope. */
-  readonly checksum: number;
+  /** The CRC-32 of the envelope, unless it is short. */
+  readonly checksum: number | undefined;
 }
 
 interface Queue {
@@ -64,7 +68,7 @@ export interface Mempool {
   readonly byChecksum: Map<number, HashedTransaction>;
   /** A queue for each node that sends transactions, for this node's own users, and for each lease. */
   readonly queues: Map<string, Queue>;
-  readonly included: Set<string>;
+  readonly included: FinalKeys;
   bytes: number;
   nextSequence: number;
   /** The number of final blocks that were nearly full. */
@@ -83,7 +87,7 @@ export function createMempool(limits: Limits = DEFAULT_LIMITS): Mempool {
     entries: new Map(),
     byChecksum: new Map(),
     queues: new Map(),
-    included: new Set(),
+    included: new FinalKeys(limits.maxIncluded),
     bytes: 0,
     nextSequence: 0,
     crowded: 0,
@@ -105,22 +109,27 @@ export function add(
   const { namespace, hash, envelope } = transaction;
   const { limits } = pool;
   const key = keyOf(namespace, hash);
-  if (pool.entries.has(key)) return { code: "known", hash };
+  const pending = pool.entries.get(key);
+  // LEASE-16: whoever delivers a transaction first, but without its batch's signature, cannot keep it out of its lease's queue.
+  const isPromoted = pending?.leasedUntilMs === 0n && leasedUntilMs > 0n;
+  if (pending !== undefined && !isPromoted) return { code: "known", hash };
   if (pool.included.has(key)) return { code: "already-included", hash };
   if (envelope.length > limits.maxTransactionBytes) {
     return { code: "too-large", given: envelope.length, maximum: limits.maxTransactionBytes };
   }
   const queue = pool.queues.get(source) ?? { entries: new Map<number, Entry>(), bytes: 0 };
   const bytes = envelope.length + ENTRY_BYTES;
-  if (queue.bytes + bytes > limits.maxBytes - pool.bytes) return { code: "full", bytes: queue.bytes };
-  const sequence = pool.nextSequence;
-  const checksum = crc32(envelope);
-  const arrival = { source, leasedUntilMs, sequence, receivedAtMs: nowMs, crowded: pool.crowded };
-  const entry = { transaction, key, ...arrival, bytes, checksum };
+  if (queue.bytes + bytes > limits.maxBytes - pool.bytes) {
+    return isPromoted ? { code: "known", hash } : { code: "full", bytes: queue.bytes };
+  }
+  if (pending !== undefined) remove(pool, pending);
+  const { nextSequence: sequence, crowded } = pool;
+  const checksum = envelope.length < LOOKED_UP_BYTES_MIN ? undefined : crc32(envelope);
+  const entry = { transaction, key, source, leasedUntilMs, sequence, receivedAtMs: nowMs, crowded, bytes, checksum };
   pool.nextSequence += 1;
   pool.bytes += bytes;
   pool.entries.set(key, entry);
-  pool.byChecksum.set(checksum, transaction);
+  if (checksum !== undefined) pool.byChecksum.set(checksum, transaction);
   pool.queues.set(source, queue);
   queue.entries.set(sequence, entry);
   queue.bytes += bytes;
@@ -130,7 +139,7 @@ export function add(
 function remove(pool: Mempool, { key, transaction, source, checksum, sequence, bytes }: Entry): void {
   pool.entries.delete(key);
   pool.bytes -= bytes;
-  if (pool.byChecksum.get(checksum) === transaction) pool.byChecksum.delete(checksum);
+  if (checksum !== undefined && pool.byChecksum.get(checksum) === transaction) pool.byChecksum.delete(checksum);
   const queue = expectPresent(pool.queues.get(source), "the queue of a waiting transaction");
   queue.entries.delete(sequence);
   queue.bytes -= bytes;
@@ -167,10 +176,8 @@ export function markIncluded(pool: Mempool, keys: Iterable<string>, source?: str
     const entry = pool.entries.get(key);
     if (entry !== undefined) remove(pool, entry);
     if (entry?.source === source) bytes += entry?.bytes ?? 0;
-    pool.included.delete(key);
     pool.included.add(key);
   }
-  keepNewest(pool.included, pool.limits.maxIncluded);
   return bytes;
 }
 
@@ -185,6 +192,17 @@ export function passedOver(pool: Mempool, source: string): number {
   return 0;
 }
 
+/** LOAD-2: how long the source's oldest pending transaction has waited. */
+export function waitedMs(pool: Mempool, source: string, nowMs: number): number {
+  for (const oldest of pool.queues.get(source)?.entries.values() ?? []) return nowMs - oldest.receivedAtMs;
+  return 0;
+}
+
+/** The total length of the pending envelopes, without `ENTRY_BYTES`. */
+export function envelopeBytes(pool: Mempool): number {
+  return pool.bytes - ENTRY_BYTES * pool.entries.size;
+}
+
 /** A source's pending bytes, including `ENTRY_BYTES` per transaction. */
 export function waitingBytes(pool: Mempool, source: string): number {
   return pool.queues.get(source)?.bytes ?? 0;
@@ -196,18 +214,25 @@ export function forgetIncluded(pool: Mempool): void {
 }
 
 /**
- * Looks up a pending transaction's hash by its envelope, which is much faster than hashing. A forged checksum collision
+ * Looks up a long pending transaction's hash by its envelope, which is much faster than hashing. A forged checksum collision
  * only forces the caller to hash the envelope.
  */
 export function hashOf(pool: Mempool, envelope: Uint8Array): Hash | undefined {
+  if (envelope.length < LOOKED_UP_BYTES_MIN) return undefined;
   const found = pool.byChecksum.get(crc32(envelope));
   return found !== undefined && Buffer.compare(found.envelope, envelope) === 0 ? found.hash : undefined;
 }
 
 /** Whether a transaction is pending, as far as `hashOf` can tell. The same envelope in another namespace does not count. */
 export function has(pool: Mempool, { namespace, envelope }: Transaction): boolean {
-  const hash = hashOf(pool, envelope);
+  const hash = envelope.length < LOOKED_UP_BYTES_MIN ? transactionHash({ envelope }) : hashOf(pool, envelope);
   return hash !== undefined && pool.entries.has(keyOf(namespace, hash));
+}
+
+/** Whether a transaction is pending, or is remembered as included. */
+export function knows(pool: Mempool, namespace: NamespaceId, hash: Hash): boolean {
+  const key = keyOf(namespace, hash);
+  return pool.entries.has(key) || pool.included.has(key);
 }
 
 /** The space available in a block. */

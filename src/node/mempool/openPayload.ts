@@ -36,12 +36,15 @@ export function openPayload(
 /** Opens a payload that this node has built itself. */
 export function withHashes(bytes: Uint8Array, payload: Payload.Payload, hashOf?: Payload.KnownHash): OpenedPayload {
   const namespaces = Payload.contents(payload, hashOf);
-  const leased = payload.flatMap(({ namespace, envelopes }, at) =>
-    envelopes.flatMap((envelope, index) => {
-      if (!Transaction.usesLease(envelope)) return [];
-      return { namespace, envelope, hash: expectPresent(namespaces[at]?.hashes[index], "the hash of an envelope") };
-    }),
-  );
+  const leased: LeasedTransaction[] = [];
+  for (const [at, { namespace, envelopes }] of payload.entries()) {
+    if (!envelopes.some(Transaction.usesLease)) continue;
+    const { hashes } = expectPresent(namespaces[at], "the contents of a namespace");
+    for (const [index, envelope] of envelopes.entries()) {
+      if (!Transaction.usesLease(envelope)) continue;
+      leased.push({ namespace, envelope, hash: expectPresent(hashes[index], "the hash of an envelope") });
+    }
+  }
   return { bytes, namespaces, leased, listed: HandoverIndex.listed(payload) };
 }
 

@@ -1,6 +1,7 @@
 import { isBug } from "../../base/runtime/assert.ts";
 import type { Logger } from "../../base/runtime/logger.ts";
 import { WorkQueue, type Thread, type Urgency } from "../../base/runtime/workQueue.ts";
+import type { Batch } from "../../protocol/Batch.ts";
 import type { BlockLimits } from "../../protocol/ClusterConfig.ts";
 import type { SignedResume } from "../../protocol/Resume.ts";
 import type { Transaction } from "../../protocol/Transaction.ts";
@@ -44,6 +45,7 @@ const URGENCIES: Readonly<Record<Message["type"], Urgency>> = {
   question: "block",
   answer: "block",
   transactions: "bulk",
+  batch: "bulk",
   resumes: "bulk",
   upgrades: "bulk",
 };
@@ -52,6 +54,7 @@ const URGENCIES: Readonly<Record<Message["type"], Urgency>> = {
 export interface MeshHandlers {
   readonly epoch: (from: PeerId, message: EpochMessage, bytes: number) => void;
   readonly transactions: (from: PeerId, transactions: readonly Transaction[]) => void;
+  readonly batch?: (from: PeerId, batch: Batch) => void;
   readonly resumes: (from: PeerId, votes: readonly SignedResume[]) => void;
   readonly upgrades?: (from: PeerId, signatures: readonly SignedUpgrade[]) => void;
   readonly answer: (question: Question, from: PeerId) => Promise<Answer>;
@@ -266,6 +269,9 @@ export class Mesh {
         return;
       case "transactions":
         handlers?.transactions(from, message.transactions);
+        return;
+      case "batch":
+        handlers?.batch?.(from, message.batch);
         return;
       case "resumes":
         handlers?.resumes(from, message.votes);

@@ -2,6 +2,7 @@ import { decodeAll, DecodeError, type DecodeFault, type Reader } from "../../bas
 import { Writer } from "../../base/codec/writer.ts";
 import { compressedSignature, looksLikePoint, POINT_BYTES } from "../../base/crypto/bls.ts";
 import { unreachable } from "../../base/runtime/assert.ts";
+import * as Batch from "../../protocol/Batch.ts";
 import * as Certificate from "../../protocol/Certificate.ts";
 import type { BlockLimits } from "../../protocol/ClusterConfig.ts";
 import { SHARD_PROOF_LENGTH_MAX, type Shard, type ShardSet } from "../../protocol/dispersal/dispersal.ts";
@@ -27,6 +28,7 @@ import type { Priority } from "../network/transport.ts";
 export type Message =
   | EpochMessage
   | { readonly type: "transactions"; readonly transactions: readonly Transaction[] }
+  | { readonly type: "batch"; readonly batch: Batch.Batch }
   | { readonly type: "resumes"; readonly votes: readonly Resume.SignedResume[] }
   | { readonly type: "question"; readonly question: Question }
   | AnswerMessage
@@ -81,6 +83,7 @@ const TYPES = [
   "answer",
   "upgrades",
   "expanded-vote",
+  "batch",
 ] as const satisfies readonly (Message["type"] | "expanded-vote")[];
 
 /** This release understands the messages whose first byte is below this number. New types go at the end. */
@@ -111,6 +114,7 @@ export function priorityOf(message: Message): Priority {
     case "answer":
       return "block";
     case "transactions":
+    case "batch":
     case "resumes":
     case "upgrades":
       return "bulk";
@@ -135,6 +139,9 @@ export function encode(message: Message): Uint8Array {
       break;
     case "transactions":
       writer.list(message.transactions, writeTransaction);
+      break;
+    case "batch":
+      Batch.write(writer, message.batch);
       break;
     case "resumes":
       writer.list(message.votes, Resume.writeSigned);
@@ -172,6 +179,7 @@ const SMALL_BYTES = 512;
 /** Estimates the size of a message's bulk data, so that the writer does not have to reallocate. */
 function bulkOf(message: Message): number {
   if (message.type === "vote") return message.shards === undefined ? 0 : bytesOf(message.shards);
+  if (message.type === "batch") return Batch.encodedLength(message.batch);
   if (message.type === "transactions") {
     return message.transactions.reduce((sum, { envelope }) => sum + TRANSACTION_ROOM_BYTES + envelope.length, 0);
   }
@@ -204,6 +212,10 @@ function readExpandedVote(reader: Reader): Vote.SignedVote {
 
 /** The form of a message for a peer that does not know its kind, or undefined if there is none. */
 export function olderForm(message: Message): Message | undefined {
+  if (message.type === "batch") {
+    const { namespace, envelopes } = message.batch;
+    return { type: "transactions", transactions: envelopes.map((envelope) => ({ namespace, envelope })) };
+  }
   if (message.type !== "vote" || message.signed.point === undefined) return undefined;
   const { vote, signer, signature } = message.signed;
   return { ...message, signed: { vote, signer, signature } };
@@ -268,6 +280,8 @@ function readMessage(reader: Reader, limits: BlockLimits): Message {
     }
     case "transactions":
       return { type, transactions: reader.list(TRANSACTIONS_MAX, (inner) => readTransaction(inner, limits)) };
+    case "batch":
+      return { type, batch: Batch.read(reader) };
     case "resumes":
       return { type, votes: reader.list(Resume.SIGNED_MAX, Resume.readSigned) };
     case "upgrades":

@@ -1,9 +1,12 @@
 import { ed25519 } from "@noble/curves/ed25519.js";
 
-import { keccakHash, type Hash } from "../../base/crypto/hash.ts";
+import { hashAt, keccak256Many, keccakHash, type Hash } from "../../base/crypto/hash.ts";
+import { leafHashes } from "../../base/crypto/merkle.ts";
 import type { Clock } from "../../base/runtime/clock.ts";
 import { keepNewest } from "../../base/runtime/keepNewest.ts";
 import { aborted, timeLimit } from "../../base/runtime/timeLimit.ts";
+import { TokenBucket } from "../../base/runtime/tokenBucket.ts";
+import * as Batch from "../../protocol/Batch.ts";
 import type { NamespaceId } from "../../protocol/scalars.ts";
 import * as Transaction from "../../protocol/Transaction.ts";
 import { LeaseTracker, type ClientLease, type LeaseEnding, type LeaseSource } from "./leaseTracker.ts";
@@ -79,35 +82,95 @@ function createPicker(leases: readonly ClientLease[], clock: Clock, options: Lea
   };
 }
 
+/** LEASE-15: this many transactions a second get their own signature, which every node and route accepts. */
+export const SIGNED_ALONE_PER_SECOND = 50;
+
+export interface LeaseUser extends UseLease {
+  hasLease(namespace: NamespaceId): boolean;
+  /**
+   * Makes a batch with one envelope for each of `datas`, under the namespace's lease if it has one. Data that was submitted recently gets
+   * the same envelope again.
+   */
+  signBatch(namespace: NamespaceId, datas: readonly Uint8Array[]): Promise<Batch.Batch>;
+  /**
+   * Gives the data its own signature, even if it was signed in a batch before. That changes the transaction's hash, so no node may have
+   * accepted the earlier envelope.
+   */
+  signAlone: UseLease;
+}
+
 export function createLeaseUser(
   leases: readonly ClientLease[],
   genesis: Hash,
   clock: Clock,
   options: LeaseOptions = {},
-): UseLease {
+): LeaseUser {
   const foreign = leases.find(({ saved }) => saved !== undefined && saved.genesisHash !== genesis);
   if (foreign !== undefined) throw new TypeError(`lease ${String(foreign.id)} was bought on another network`);
-  const known = new Map<string, Promise<Transaction.LeaseUse>>();
+  const known = new Map<string, Transaction.LeaseUse | Promise<Transaction.LeaseUse>>();
   const pick = createPicker(leases, clock, options);
+  const alone = new TokenBucket(SIGNED_ALONE_PER_SECOND, 1_000);
+  const expiry = (): bigint => BigInt(Math.floor(clock.wallMs()) + EXPIRY_MS);
 
   async function sign(lease: ClientLease, data: Uint8Array): Promise<Transaction.LeaseUse> {
-    const use = { lease: lease.id, expiryMs: BigInt(Math.floor(clock.wallMs()) + EXPIRY_MS) };
+    const use = { lease: lease.id, expiryMs: expiry() };
     const message = Transaction.leaseMessage(genesis, lease.namespace, data, use);
     return { ...use, signature: await lease.sign(message) };
   }
 
-  return async (namespace, data) => {
+  function signAndRemember(lease: ClientLease, data: Uint8Array, key: string): Promise<Transaction.LeaseUse> {
+    const use = sign(lease, data);
+    known.set(key, use);
+    use.catch(() => known.delete(key));
+    return use;
+  }
+
+  async function useLease(namespace: NamespaceId, data: Uint8Array, mayBeInBatch: boolean) {
     const lease = await pick(namespace);
     if (lease === undefined) return undefined;
-    const key = `${String(namespace)}/${keccakHash(data)}`;
-    const use = known.get(key) ?? sign(lease, data);
-    known.set(key, use);
+    const key = Transaction.keyOf(namespace, keccakHash(data));
+    const before = known.get(key);
+    const isUsable = before !== undefined && (mayBeInBatch || before instanceof Promise);
+    const use = isUsable ? before : signAndRemember(lease, data, key);
     keepNewest(known, REMEMBERED_MAX);
-    try {
-      return await use;
-    } catch (error) {
-      known.delete(key);
-      throw error;
+    return use;
+  }
+
+  async function signBatch(namespace: NamespaceId, datas: readonly Uint8Array[]): Promise<Batch.Batch> {
+    const lease = await pick(namespace);
+    if (lease === undefined) {
+      return { namespace, envelopes: datas.map((data) => Transaction.plain(namespace, data).envelope) };
     }
-  };
+    const nowMs = clock.monotonicMs();
+    const isLight = alone.level(nowMs) >= datas.length;
+    // A heavy load keeps the bucket empty, and so pays for no single signatures at all.
+    alone.take(datas.length, nowMs, 0);
+    const inBatch = { lease: lease.id, expiryMs: expiry(), signature: Transaction.SIGNED_IN_BATCH };
+    const dataHashes = keccak256Many(datas);
+    const uses = datas.map((data, index) => {
+      const key = Transaction.keyOf(namespace, hashAt(dataHashes, index));
+      const before = known.get(key);
+      // One signature cannot cover an envelope of the lease that this one has renewed.
+      if (before instanceof Promise || before?.lease === lease.id) return { data, use: before };
+      if (isLight || data.length > Batch.SIGNED_DATA_BYTES_MAX) return { data, use: signAndRemember(lease, data, key) };
+      known.set(key, inBatch);
+      return { data, use: inBatch };
+    });
+    keepNewest(known, REMEMBERED_MAX);
+    const envelopes: Uint8Array[] = [];
+    for (const { data, use } of uses) {
+      envelopes.push(Transaction.leased(namespace, data, use instanceof Promise ? await use : use).envelope);
+    }
+    const covered = envelopes.filter(Transaction.isSignedInBatch);
+    if (covered.length === 0) return { namespace, envelopes };
+    const listed = { lease: lease.id, hashes: leafHashes(covered) };
+    const signature = await lease.sign(Batch.leaseMessage(genesis, namespace, listed));
+    return { namespace, envelopes, signed: { ...listed, signature } };
+  }
+
+  return Object.assign((namespace: NamespaceId, data: Uint8Array) => useLease(namespace, data, true), {
+    hasLease: (namespace: NamespaceId) => leases.some((lease) => lease.namespace === namespace),
+    signBatch,
+    signAlone: (namespace: NamespaceId, data: Uint8Array) => useLease(namespace, data, false),
+  });
 }

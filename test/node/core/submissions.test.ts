@@ -9,6 +9,7 @@ import {
   acceptForwarded,
   type SubmissionPorts,
 } from "../../../src/node/core/submissions.ts";
+import { RECENT_MS } from "../../../src/node/engine/blockBudget.ts";
 import { Bandwidth } from "../../../src/node/mempool/bandwidth.ts";
 import { LeaseBook } from "../../../src/node/mempool/leases.ts";
 import * as Mempool from "../../../src/node/mempool/mempool.ts";
@@ -105,16 +106,27 @@ describe("a user's transaction", () => {
   });
 
   it("LOAD-2: is rejected while crowded blocks pass over its queue, with a higher threshold for leases", async () => {
-    const ports = portsOf();
+    const clock = manualClock();
+    const ports = { ...portsOf(), clock };
     const refused = { kind: "overloaded", retryAfterMs: ROOM_RETRY_MS };
     submit(ports, plain(0), self);
     submit(ports, await leased(0), self);
+    clock.advance(RECENT_MS);
     for (let blocks = 1; blocks <= LEASE_PASSED_OVER_MAX; blocks++) {
       Mempool.countCrowded(ports.mempool);
       const [free, paid] = [submit(ports, plain(blocks), self), submit(ports, await leased(blocks), self)];
       expect(free).toMatchObject(blocks < PASSED_OVER_MAX ? { kind: "accepted" } : refused);
       expect(paid).toMatchObject(blocks < LEASE_PASSED_OVER_MAX ? { kind: "accepted" } : refused);
     }
+  });
+
+  it("LOAD-2: is accepted while its queue is young, however many blocks have passed over it", () => {
+    const clock = manualClock();
+    const ports = { ...portsOf(), clock };
+    submit(ports, plain(0), self);
+    for (let blocks = 0; blocks < PASSED_OVER_MAX; blocks++) Mempool.countCrowded(ports.mempool);
+    clock.advance(RECENT_MS - 1);
+    expect(submit(ports, plain(1), self)).toMatchObject({ kind: "accepted" });
   });
 
   it("LOAD-2: is rejected while half a block's worth is pending, unless it has a lease", async () => {

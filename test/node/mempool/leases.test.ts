@@ -86,7 +86,7 @@ describe("claim", () => {
 });
 
 describe("buckets", () => {
-  it("LEASE-9: start full, drain with final blocks, and refill with header time by at least 50 ms per block", async () => {
+  it("LEASE-9: start full, drain with final blocks, and refill with header time or by 50 ms a block while it stalls", async () => {
     const book = bookOf(lease);
     expect(left(book, NOW)).toBe(RATE);
     book.finalized({ timestamp: NOW, leased: [await submission(4_000)] }, isNew);

@@ -10,6 +10,7 @@ import {
   ENTRY_BYTES,
   expire,
   hashOf,
+  LOOKED_UP_BYTES_MIN,
   markIncluded,
   passedOver,
   select,
@@ -62,12 +63,12 @@ describe("add", () => {
   });
 
   it("MEM-2: remembers included transactions up to the limit, and then forgets the oldest", () => {
-    const target = pool({ maxIncluded: 3 });
-    const keys = ["a", "b", "c", "d"].map((label) => keyOf(NamespaceId(1n), plain(1, label).hash));
-    markIncluded(target, keys.slice(0, 3));
+    const target = pool({ maxIncluded: 4 });
+    const keys = ["a", "b", "c", "d", "e", "f"].map((label) => keyOf(NamespaceId(1n), plain(1, label).hash));
+    markIncluded(target, keys.slice(0, 5));
     expect(add(target, plain(1, "a"), "x", 0)).toBeDefined();
-    markIncluded(target, keys.slice(3));
-    expect(target.included.size).toBe(3);
+    markIncluded(target, keys.slice(5));
+    expect(target.included.size).toBe(5);
     expect(add(target, plain(1, "a"), "x", 0)).toBeUndefined();
     expect(add(target, plain(1, "b"), "x", 0)).toBeDefined();
   });
@@ -179,10 +180,10 @@ describe("passedOver", () => {
 describe("hashOf", () => {
   it("finds a transaction by its bytes only while it is pending", () => {
     const target = pool();
-    const waiting = plain(1, "a");
+    const waiting = plain(1, "a", LOOKED_UP_BYTES_MIN);
     add(target, waiting, "x", 0);
     expect(hashOf(target, waiting.envelope.slice())).toBe(waiting.hash);
-    expect(hashOf(target, plain(1, "b").envelope)).toBeUndefined();
+    expect(hashOf(target, plain(1, "b", LOOKED_UP_BYTES_MIN).envelope)).toBeUndefined();
     markIncluded(target, [keyOf(waiting.namespace, waiting.hash)]);
     expect(hashOf(target, waiting.envelope)).toBeUndefined();
     expect(target.byChecksum.size).toBe(0);
@@ -190,10 +191,10 @@ describe("hashOf", () => {
 
   it("is not fooled by a checksum collision", () => {
     const target = pool();
-    const waiting = plain(1, "a");
+    const waiting = plain(1, "a", LOOKED_UP_BYTES_MIN);
     add(target, waiting, "x", 0);
     const [checksum] = target.byChecksum.keys();
-    target.byChecksum.set(checksum ?? 0, plain(1, "b"));
+    target.byChecksum.set(checksum ?? 0, plain(1, "b", LOOKED_UP_BYTES_MIN));
     expect(hashOf(target, waiting.envelope)).toBeUndefined();
   });
 });

@@ -77,6 +77,15 @@ export const MESSAGES: readonly Message[] = [
   { type: "certificate", certificate },
   { type: "certificate", certificate, header },
   { type: "transactions", transactions: [transaction] },
+  { type: "batch", batch: { namespace: transaction.namespace, envelopes: [transaction.envelope] } },
+  {
+    type: "batch",
+    batch: {
+      namespace: transaction.namespace,
+      envelopes: [transaction.envelope],
+      signed: { lease: 3n, hashes: new Uint8Array(64), signature: new Uint8Array(64) },
+    },
+  },
   { type: "resumes", votes: [{ resume: { epoch, block, committee: CommitteeId(2n) }, signer: 1, signature }] },
   { type: "upgrades", signatures: [{ rules: RULES, key: new Uint8Array(96), signature }] },
   ...QUESTIONS.map((question): Message => ({ type: "question", question })),

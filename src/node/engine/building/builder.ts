@@ -11,7 +11,7 @@ import * as Payload from "../../../protocol/Payload.ts";
 import type { View } from "../../../protocol/scalars.ts";
 import * as Transaction from "../../../protocol/Transaction.ts";
 import type { LeaseBook } from "../../mempool/leases.ts";
-import type { HashedTransaction, Mempool } from "../../mempool/mempool.ts";
+import { envelopeBytes, type HashedTransaction, type Mempool } from "../../mempool/mempool.ts";
 import { keysOf, type OpenedPayload } from "../../mempool/openPayload.ts";
 import type { BlockBudget } from "../blockBudget.ts";
 import type { Driver } from "../driver.ts";
@@ -20,9 +20,8 @@ import type { Members } from "../members.ts";
 import type { PayloadKeeper } from "../payloads.ts";
 import type { Recorder } from "../recorder.ts";
 import { buildBlock, chooseTransactions } from "./buildBlock.ts";
+import { Pacer } from "./pacer.ts";
 
-/** LOAD-3: the minimum interval between blocks, unless the next block is full. */
-export const BLOCK_INTERVAL_MS = 50;
 /** A block is full if it has used this share of the budget. */
 const FULL_SHARE = 0.8;
 /** A handover that adopts expired rules is invalid, and the clock moves on while it is built. */
@@ -60,7 +59,9 @@ export class Builder {
   #proposed: Proposed | undefined;
   #cancels: readonly CancelTimer[] = [];
   #attempt: ((isLast: boolean) => boolean) | undefined;
-  #nextFromMs = -Infinity;
+  readonly #pacer = new Pacer();
+  /** Whether the block that is being built still has to wait for its turn. */
+  #isEarly = false;
 
   constructor(ports: BuilderPorts) {
     this.#ports = ports;
@@ -68,16 +69,18 @@ export class Builder {
 
   /** Called when any leader has proposed a block. */
   proposed(): void {
-    this.#nextFromMs = this.#ports.clock.monotonicMs() + BLOCK_INTERVAL_MS;
+    this.#pacer.proposed(this.#ports.mempool, this.#ports.clock.monotonicMs());
   }
 
   build(output: Build): void {
     const { clock, config } = this.#ports;
     this.close();
     this.#attempt = (isLast) => this.#tryBuild(output, isLast);
+    const waitMs = this.#pacer.waitMs(clock.monotonicMs());
+    this.#isEarly = waitMs > 0;
     this.#cancels = [
-      clock.setTimer(this.#nextFromMs - clock.monotonicMs(), () => {
-        this.#nextFromMs = -Infinity;
+      clock.setTimer(waitMs, () => {
+        this.#isEarly = false;
         this.wake();
       }),
       clock.setTimer(config.emptyBlockDelayMs, () => {
@@ -113,10 +116,11 @@ export class Builder {
     const { epoch, view, parent } = output;
     const { state } = this.#ports.driver;
     if (state.epoch !== epoch || state.view !== view) return true;
-    const isEarly = clock.monotonicMs() < this.#nextFromMs && mempool.bytes < FULL_SHARE * budget.bytes;
+    const isEarly = this.#isEarly && envelopeBytes(mempool) < FULL_SHARE * budget.bytes;
     if (isEarly && !isLast) return false;
     const above = this.#ports.knowsAllPayloads() ? blocksAbove(state, payloads, parent) : undefined;
-    const excluded = above && new Set(above.flatMap(({ opened }) => [...keysOf(opened)]));
+    const excluded = above && new Set<string>();
+    for (const { opened } of above ?? []) for (const key of keysOf(opened)) excluded?.add(key);
     const nowMs = BigInt(clock.wallMs());
     const notFinal = (above ?? []).map(({ header, opened }) => ({ ...header, leased: opened.leased }));
     const allowances = { nowMs, bytes: leases.allowances(nowMs, notFinal) };

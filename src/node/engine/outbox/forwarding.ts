@@ -1,9 +1,10 @@
 import { assert } from "../../../base/runtime/assert.ts";
 import type { Clock } from "../../../base/runtime/clock.ts";
+import type { BatchSignature } from "../../../protocol/Batch.ts";
 import * as Transaction from "../../../protocol/Transaction.ts";
 import * as Mempool from "../../mempool/mempool.ts";
 import type { Mesh } from "../../mesh/mesh.ts";
-import { TRANSACTIONS_BYTES_MAX, TRANSACTIONS_MAX } from "../../mesh/message.ts";
+import { TRANSACTIONS_BYTES_MAX, TRANSACTIONS_MAX, type Message } from "../../mesh/message.ts";
 import type { PeerId } from "../../network/transport.ts";
 
 /** How many leaders get a transaction at once. */
@@ -12,7 +13,7 @@ const LEADERS = 2;
 const VIEWS_TO_FINALITY = 1n;
 /** The value of `until` for a transaction that no leader has yet. It is sent when the first view begins. */
 const NO_VIEW = -VIEWS_TO_FINALITY;
-/** The maximum number of transactions that are forwarded again at the start of a view. */
+/** The maximum number of submissions, single or in a batch, that are forwarded again at the start of a view. */
 export const REPEATED_MAX = 1_024;
 
 export interface Leader {
@@ -35,8 +36,11 @@ export interface ForwardingPorts {
   readonly mesh: Pick<Mesh, "send">;
 }
 
+/** What was accepted of one submission. */
 interface Own {
-  readonly transaction: Transaction.Transaction;
+  /** Those that were pending when it was last looked at. They have one namespace. */
+  transactions: readonly Mempool.HashedTransaction[];
+  readonly signed: BatchSignature | undefined;
   /** The seats of the leaders that it was sent to. */
   readonly given: Set<number>;
   /** The last view led by any of those leaders. */
@@ -49,22 +53,21 @@ interface Own {
  */
 export class Forwarding {
   readonly #ports: ForwardingPorts;
-  /** Keyed by `keyOf`, and sorted by `until`. */
-  readonly #own = new Map<string, Own>();
+  /** Sorted by `until`. */
+  readonly #own = new Set<Own>();
   /** Undefined between epochs, while transactions have to wait. */
   #schedule: Schedule | undefined;
   #leaders: readonly Leader[] = [];
-  readonly #outgoing = new Map<number, Transaction.Transaction[]>();
+  readonly #outgoing = new Map<number, Own[]>();
 
   constructor(ports: ForwardingPorts) {
     this.#ports = ports;
   }
 
-  /** Forwards a user's transaction that is in the pool. */
-  submitted(transaction: Mempool.HashedTransaction): void {
+  /** Forwards a user's transactions of one namespace, which are in the pool. They stay together, with their batch's signature. */
+  submitted(transactions: readonly Mempool.HashedTransaction[], signed?: BatchSignature): void {
     if (this.#leaders.length === 0) this.#leaders = this.#schedule?.upcoming() ?? [];
-    const key = Transaction.keyOf(transaction.namespace, transaction.hash);
-    this.#forward(key, { transaction, given: new Set(), until: NO_VIEW });
+    this.#forward({ transactions, signed, given: new Set(), until: NO_VIEW });
   }
 
   /** Starts over with a new committee. `schedule` is undefined if this node has no seat. */
@@ -85,13 +88,11 @@ export class Forwarding {
     this.#leaders = this.#schedule.upcoming();
     Mempool.expire(mempool, clock.monotonicMs());
     let repeated = 0;
-    for (const [key, own] of this.#own) {
-      if (!mempool.entries.has(key)) this.#own.delete(key);
-      else if (own.until + VIEWS_TO_FINALITY >= view || repeated >= REPEATED_MAX) break;
-      else {
-        repeated += 1;
-        this.#forward(key, own);
-      }
+    for (const own of this.#own) {
+      if (!this.#prune(own)) continue;
+      if (own.until + VIEWS_TO_FINALITY >= view || repeated >= REPEATED_MAX) break;
+      repeated += 1;
+      this.#forward(own);
     }
   }
 
@@ -109,12 +110,20 @@ export class Forwarding {
 
   /** The transactions of this node's users that are not final yet. */
   waiting(): Transaction.Transaction[] {
-    const { mempool } = this.#ports;
-    for (const key of this.#own.keys()) if (!mempool.entries.has(key)) this.#own.delete(key);
-    return [...this.#own.values()].map(({ transaction }) => transaction);
+    return [...this.#own].flatMap((own) => (this.#prune(own) ? own.transactions : []));
   }
 
-  #forward(key: string, own: Own): void {
+  /** Forgets the transactions that have left the pool, and returns whether any is left. */
+  #prune(own: Own): boolean {
+    const { entries } = this.#ports.mempool;
+    own.transactions = own.transactions.filter(({ namespace, hash }) =>
+      entries.has(Transaction.keyOf(namespace, hash)),
+    );
+    if (own.transactions.length === 0) this.#own.delete(own);
+    return own.transactions.length > 0;
+  }
+
+  #forward(own: Own): void {
     const ownSeat = this.#schedule?.seat;
     let chosen = this.#leaders.filter(({ seat }) => !own.given.has(seat)).slice(0, LEADERS);
     if (chosen.length === 0) {
@@ -124,15 +133,15 @@ export class Forwarding {
     for (const { seat, view } of chosen) {
       own.given.add(seat);
       own.until = view;
-      if (seat !== ownSeat) this.#enqueue(seat, own.transaction);
+      if (seat !== ownSeat) this.#enqueue(seat, own);
     }
-    // Keeps the map sorted by `until`.
-    this.#own.delete(key);
-    this.#own.set(key, own);
+    // Keeps the set sorted by `until`.
+    this.#own.delete(own);
+    this.#own.add(own);
   }
 
   /** Transactions from one turn of the event loop are sent in one message. */
-  #enqueue(seat: number, transaction: Transaction.Transaction): void {
+  #enqueue(seat: number, own: Own): void {
     assert(this.#schedule !== undefined, "there are no leaders between epochs");
     if (this.#outgoing.size === 0) {
       queueMicrotask(() => {
@@ -140,36 +149,49 @@ export class Forwarding {
       });
     }
     const waiting = this.#outgoing.get(seat) ?? [];
-    waiting.push(transaction);
+    waiting.push(own);
     this.#outgoing.set(seat, waiting);
   }
 
   #flush(): void {
     const outgoing = [...this.#outgoing];
     this.#outgoing.clear();
-    for (const [seat, transactions] of outgoing) {
+    for (const [seat, submissions] of outgoing) {
       const peer = this.#schedule?.peers[seat];
       if (peer === undefined) continue;
-      for (const batch of batches(transactions)) {
-        this.#ports.mesh.send(peer, { type: "transactions", transactions: batch });
-      }
+      for (const message of messagesOf(submissions)) this.#ports.mesh.send(peer, message);
     }
   }
 }
 
-/** Splits transactions into batches that each fit in one message. */
-function* batches(transactions: readonly Transaction.Transaction[]): Generator<Transaction.Transaction[]> {
+/** A signed batch has a message of its own. Other transactions share theirs, and all keep their order. */
+function* messagesOf(submissions: readonly Own[]): Generator<Message> {
+  const unsigned: Transaction.Transaction[] = [];
+  for (const { transactions, signed } of submissions) {
+    const [first] = transactions;
+    if (signed === undefined || first === undefined) unsigned.push(...transactions);
+    else {
+      yield* plainMessagesOf(unsigned.splice(0));
+      const envelopes = transactions.map(({ envelope }) => envelope);
+      yield { type: "batch", batch: { namespace: first.namespace, envelopes, signed } };
+    }
+  }
+  yield* plainMessagesOf(unsigned);
+}
+
+/** Splits transactions so that each part fits in one message. */
+function* plainMessagesOf(transactions: readonly Transaction.Transaction[]): Generator<Message> {
   let batch: Transaction.Transaction[] = [];
   let bytes = 0;
   for (const transaction of transactions) {
     const { length } = transaction.envelope;
     if (batch.length >= TRANSACTIONS_MAX || (batch.length > 0 && bytes + length > TRANSACTIONS_BYTES_MAX)) {
-      yield batch;
+      yield { type: "transactions", transactions: batch };
       batch = [];
       bytes = 0;
     }
     batch.push(transaction);
     bytes += length;
   }
-  if (batch.length > 0) yield batch;
+  if (batch.length > 0) yield { type: "transactions", transactions: batch };
 }

@@ -1,7 +1,8 @@
 import { describe, expect, it } from "vitest";
 
 import { BlockBudget } from "../../../../src/node/engine/blockBudget.ts";
-import { BLOCK_INTERVAL_MS, Builder } from "../../../../src/node/engine/building/builder.ts";
+import { Builder } from "../../../../src/node/engine/building/builder.ts";
+import { BLOCK_INTERVAL_MS, BLOCK_INTERVAL_MS_MAX, BURST_MS } from "../../../../src/node/engine/building/pacer.ts";
 import { LeaseBook } from "../../../../src/node/mempool/leases.ts";
 import * as Mempool from "../../../../src/node/mempool/mempool.ts";
 import { keysOf } from "../../../../src/node/mempool/openPayload.ts";
@@ -21,7 +22,7 @@ import { committee, config as quick, epoch, members, membersFrom } from "../supp
 import { openPayloads, type OpenPayloads } from "../support/openPayloads.ts";
 import { chainOf, finalize } from "../support/signedChain.ts";
 
-const config = { ...quick, emptyBlockDelayMs: 2 * BLOCK_INTERVAL_MS };
+const config = { ...quick, emptyBlockDelayMs: 2 * BLOCK_INTERVAL_MS_MAX };
 const genesis = Genesis.header(config);
 const BYTES_MAX = config.limits.payloadBytesMax;
 
@@ -122,9 +123,9 @@ describe("Builder", () => {
     expect(built()).toEqual([]);
   });
 
-  it("LOAD-3: waits briefly after the previous block, unless it can fill a block", async () => {
+  it("LOAD-3: waits briefly after a burst of blocks, unless it can fill a block", async () => {
     const { build, submit, built, clock, budget, builder } = await setUp();
-    builder.proposed();
+    for (let ms = 0; ms <= BURST_MS; ms += BLOCK_INTERVAL_MS) builder.proposed();
     const key = submit();
     build(1n);
     clock.advance(BLOCK_INTERVAL_MS - 1);
@@ -135,6 +136,18 @@ describe("Builder", () => {
     expect(built()).toEqual([]);
     submit(budget.bytes - 1_000);
     expect(built()).toMatchObject([[{ viewNumber: 2n }, [key, expect.any(String)]]]);
+  });
+
+  it("LOAD-3: waits longer under a heavy load, and counts only the envelopes towards a full block", async () => {
+    const { build, submit, built, clock, budget, builder } = await setUp();
+    for (let i = 0; i < 200; i++) submit(1);
+    for (let i = 0; i < 2; i++) submit(budget.bytes / 3);
+    for (let ms = 0; ms <= BURST_MS; ms += BLOCK_INTERVAL_MS) builder.proposed();
+    build(1n);
+    clock.advance(BLOCK_INTERVAL_MS);
+    expect(built()).toEqual([]);
+    clock.advance(BLOCK_INTERVAL_MS_MAX - BLOCK_INTERVAL_MS);
+    expect(built()).toHaveLength(1);
   });
 
   it("GOSSIP-3: skips transactions that are in an ancestor", async () => {

@@ -57,7 +57,7 @@ function setUp(): SetUp {
       const transaction = Transaction.plain(NamespaceId(7n), new Uint8Array(bytes).fill(++submitted));
       const hashed = { ...transaction, hash: Transaction.hash(transaction) };
       Mempool.add(mempool, hashed, "users", 0);
-      forwarding.submitted(hashed);
+      forwarding.submitted([hashed]);
       return hashed;
     },
     sent: async () => {

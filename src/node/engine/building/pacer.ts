@@ -1,0 +1,31 @@
+import { TokenBucket } from "../../../base/runtime/tokenBucket.ts";
+import { envelopeBytes, type Mempool } from "../../mempool/mempool.ts";
+
+/** The mean interval between blocks under a light load, which bounds how fast epochs and retention pass. */
+export const BLOCK_INTERVAL_MS = 25;
+/** The interval under a heavy load, and the longest that a leader waits. */
+export const BLOCK_INTERVAL_MS_MAX = 100;
+/** How much unused time is saved up, so that a few blocks can follow each other at once. */
+export const BURST_MS = 100;
+/** Each of these pending amounts adds a millisecond to the interval. */
+const TRANSACTIONS_PER_MS = 40;
+const BYTES_PER_MS = 50_000;
+
+/**
+ * LOAD-3: a token bucket of time, which every proposal drains. A small block costs as many signatures as a large one, so a busy network
+ * makes fewer and larger blocks.
+ */
+export class Pacer {
+  readonly #time = new TokenBucket(1_000, BURST_MS);
+
+  proposed(mempool: Mempool, nowMs: number): void {
+    const loadMs = mempool.entries.size / TRANSACTIONS_PER_MS + envelopeBytes(mempool) / BYTES_PER_MS;
+    const intervalMs = Math.min(BLOCK_INTERVAL_MS_MAX, BLOCK_INTERVAL_MS + Math.floor(loadMs));
+    this.#time.take(intervalMs, nowMs, -BLOCK_INTERVAL_MS_MAX);
+  }
+
+  /** How long the next block has to wait, unless it is full. */
+  waitMs(nowMs: number): number {
+    return Math.max(0, -this.#time.level(nowMs));
+  }
+}
