@@ -10,5 +10,6 @@ export const missigner: Behaviour = (tools) => (transport) =>
       return [{ ...message, proposal: { ...message.proposal, signature: spoiled(message.proposal.signature) } }];
     }
     if (message.type !== "vote") return [message];
-    return [{ ...message, signed: { ...message.signed, signature: spoiled(message.signed.signature) } }];
+    const { vote, signer, signature } = message.signed;
+    return [{ ...message, signed: { vote, signer, signature: spoiled(signature) } }];
   });
