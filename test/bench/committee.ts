@@ -51,9 +51,8 @@ import type { Report, Setup } from "./committeeValidator.ts";
 
 const TRANSACTION_BYTES = 25_000;
 const WAIT_MS = 30_000;
-/** The flags with which the release starts its validators. */
-const RELEASE_FLAGS = ["--initial-old-space-size=256", "--max-semi-space-size=8"];
-const HEAP_FLAGS = [...RELEASE_FLAGS, "--external-memory-accounted-in-global-limit"];
+/** The flags with which both versions start their validators. */
+const HEAP_FLAGS = ["--initial-old-space-size=256", "--max-semi-space-size=8"];
 
 /** Parses a whole number, which may end in k or m. */
 function between(least: number, most: number): (text: string) => number {
@@ -139,7 +138,7 @@ class Validator {
 
   constructor(release: string | undefined) {
     this.#child = fork(join(import.meta.dirname, "committeeValidator.ts"), {
-      execArgv: [...process.execArgv, ...(release === undefined ? HEAP_FLAGS : RELEASE_FLAGS)],
+      execArgv: [...process.execArgv, ...HEAP_FLAGS],
       serialization: "advanced",
       stdio: ["ignore", process.stderr, process.stderr, "ipc"],
     });

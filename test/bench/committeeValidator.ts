@@ -5,6 +5,7 @@ import { pathToFileURL } from "node:url";
 
 import type * as BlsNative from "../../src/base/crypto/blsNative.ts";
 import type { Hash } from "../../src/base/crypto/hash.ts";
+import { tuneHeapForPayloads } from "../../src/base/program/heap.ts";
 import type * as Clock from "../../src/base/runtime/clock.ts";
 import type * as Logger from "../../src/base/runtime/logger.ts";
 import type * as Random from "../../src/base/runtime/random.ts";
@@ -39,6 +40,7 @@ export type Report =
 
 const [setup] = (await once(process, "message")) as [Setup];
 const { release, directory, config, domain, committee, secret, versions } = setup;
+if (release === undefined) tuneHeapForPayloads();
 
 async function load<Module>(path: string, inRelease: string): Promise<Module> {
   const file = release === undefined ? join(import.meta.dirname, "../../src", path) : join(release, "src", inRelease);

@@ -201,7 +201,7 @@ export class RunningEpoch {
   }
 
   #createPayloads({ config }: Context): PayloadKeeper {
-    const { environment, chain, pool } = this.#ports;
+    const { environment, chain, pool, mesh } = this.#ports;
     const { clock } = environment;
     return new PayloadKeeper(
       {
@@ -217,6 +217,10 @@ export class RunningEpoch {
         },
         isIndexed: (header, opened) => this.#indexer.check(header, opened),
         arrived: (block) => this.#checks.again(block),
+        falseShard: (seat, { code }) => {
+          const peer = this.members.peers[seat];
+          if (peer !== undefined) mesh.penalize(peer, "invalid-message", code);
+        },
         failed: (error) => this.#driver.fail(error),
       },
       this.members,

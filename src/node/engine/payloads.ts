@@ -3,10 +3,13 @@ import type { CancelTimer, Clock } from "../../base/runtime/clock.ts";
 import type { BlockLimits, ClusterConfig } from "../../protocol/ClusterConfig.ts";
 import {
   addShard,
+  checkDeferred,
   createCollection,
+  deferShards,
   disperse,
   payloadOf,
   rebuild,
+  shardCount,
   shardLength,
   shardsFor,
   type Collection,
@@ -30,6 +33,8 @@ export const BLOCKS_MAX = 256;
 export const EARLY_SHARDS_PER_SEAT_MAX = 4;
 /** DA-7: if no new shard arrives for this long, the node requests the whole payload from other members. */
 export const SHARDS_PAUSE_MS = 50;
+/** From this size, a committee has enough shards that hashing them together is faster. */
+export const DEFERRING_MEMBERS_MIN = 7;
 
 /**
  * LIMIT-3: the largest payload that a leader sends whole. Shards spare the leader's uplink, but cost everyone more
@@ -71,6 +76,8 @@ export interface KeeperPorts {
   readonly certified: (epoch: Epoch, block: Hash, verdict: "valid" | "invalid") => void;
   /** Called once this node has its own shards of the block. */
   readonly arrived: (block: Hash) => void;
+  /** Called when a shard that `takeShards` accepted for the time being turns out to be false. */
+  readonly falseShard: (seat: number, fault: ShardFault) => void;
   /** Called when the disk fails. The node must then stop. */
   readonly failed: (error: unknown) => void;
   readonly hashOf: KnownHash;
@@ -170,13 +177,30 @@ export class PayloadKeeper {
       this.#keepEarly(block, seat, set);
       return undefined;
     }
-    for (const shard of set.shards) {
-      const fault = addShard(held.collection, set.payloadLengthBytes, shard);
-      if (fault !== undefined) return fault;
-    }
+    const fault = this.#collect(held, seat, set);
+    if (fault !== undefined) return fault;
     if (this.holdsOwnShards(block)) this.#ports.arrived(block);
     this.#advance(held);
     return undefined;
+  }
+
+  /** This node's own shards are verified at once, because its vote waits for them. */
+  #collect({ collection }: Held, seat: number, set: ShardSet): ShardFault | undefined {
+    const { seat: own, peers } = this.#members;
+    if (seat !== own && peers.length >= DEFERRING_MEMBERS_MIN) return deferShards(collection, seat, set);
+    for (const shard of set.shards) {
+      const fault = addShard(collection, set.payloadLengthBytes, shard);
+      if (fault !== undefined) return fault;
+    }
+    return undefined;
+  }
+
+  /** DA-3: verifies the deferred shards, and returns how many valid shards there are. */
+  #verifiedShards({ collection }: Held): number {
+    if (collection.deferred.size > 0) {
+      for (const { seat, fault } of checkDeferred(collection)) this.#ports.falseShard(seat, fault);
+    }
+    return collection.shards.size;
   }
 
   /** DA-9: checks the length and the number of the shards, because they all stay in memory. */
@@ -299,6 +323,7 @@ export class PayloadKeeper {
   #advance(held: Held): void {
     if (!held.isDue || held.saved !== undefined || held.verdict !== undefined) return;
     if (held.dispersal === undefined) {
+      if (shardCount(held.collection) >= held.collection.layout.needed) this.#verifiedShards(held);
       const rebuilt = rebuild(held.collection);
       if (rebuilt.outcome === "pending") return;
       if (rebuilt.outcome === "bad-encoding") {
@@ -348,11 +373,10 @@ export class PayloadKeeper {
    * send it to everyone.
    */
   #searchLater(held: Held): void {
-    const { shards } = held.collection;
-    const before = shards.size;
+    const before = this.#verifiedShards(held);
     held.cancel = this.#ports.clock.setTimer(SHARDS_PAUSE_MS, () => {
       if (!held.wanted || held.saved !== undefined || held.verdict !== undefined) return;
-      if (shards.size > before) {
+      if (this.#verifiedShards(held) > before) {
         this.#searchLater(held);
         return;
       }

@@ -2,7 +2,13 @@ import { describe, expect, it, vi } from "vitest";
 
 import { keccakHash, type Hash } from "../../../src/base/crypto/hash.ts";
 import { expectPresent } from "../../../src/base/runtime/assert.ts";
-import { BLOCKS_MAX, EARLY_SHARDS_PER_SEAT_MAX, SHARDS_PAUSE_MS } from "../../../src/node/engine/payloads.ts";
+import {
+  BLOCKS_MAX,
+  DEFERRING_MEMBERS_MIN,
+  EARLY_SHARDS_PER_SEAT_MAX,
+  SHARDS_PAUSE_MS,
+} from "../../../src/node/engine/payloads.ts";
+import * as Committee from "../../../src/protocol/Committee.ts";
 import { disperse, shardsFor, type Dispersal } from "../../../src/protocol/dispersal/dispersal.ts";
 import * as Genesis from "../../../src/protocol/Genesis.ts";
 import * as Header from "../../../src/protocol/Header.ts";
@@ -14,7 +20,7 @@ import { SimulatedDisk } from "../../base/storage/simulatedFileSystem.ts";
 import { memoryPayloads } from "../../support/memoryPayloads.ts";
 import { createMemoryStore } from "../../support/memoryStore.ts";
 import { seededRandom } from "../../support/seededRandom.ts";
-import { config, epoch, membersFrom } from "./support/fourMembers.ts";
+import { committee, config, epoch, membersFrom } from "./support/fourMembers.ts";
 import { openPayloads } from "./support/openPayloads.ts";
 
 const genesis = Genesis.header(config);
@@ -36,6 +42,40 @@ const header = headerOf(dispersal, NamespaceTable.root(Payload.table(Payload.con
 const block = Header.hash(header);
 
 const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+
+describe("PayloadKeeper in a large committee", () => {
+  const seats = Array.from({ length: DEFERRING_MEMBERS_MIN }, () => Committee.member(committee, 0));
+  const members = membersFrom(0, { ...committee, members: seats });
+  const wide = disperse(bytes, members.layout);
+  const wideHeader = headerOf(wide, header.namespaces);
+  const wideBlock = Header.hash(wideHeader);
+  const falseShards = (seat: number) => {
+    const set = shardsFor(wide, seat);
+    return { ...set, shards: set.shards.map((shard) => ({ ...shard, bytes: shard.bytes.map((byte) => byte ^ 1) })) };
+  };
+
+  it("DA-3: reports the sender of a false shard, and rebuilds the payload from the others", async () => {
+    const { keeper, certified, liars } = await openPayloads({ members });
+    keeper.certify(wideHeader, View(4n));
+    keeper.takeShards(wideBlock, 1, falseShards(1));
+    for (const seat of [2, 3, 4, 5]) keeper.takeShards(wideBlock, seat, shardsFor(wide, seat));
+    await settle();
+    expect([liars, certified]).toEqual([[1], []]);
+    keeper.takeShards(wideBlock, 6, shardsFor(wide, 6));
+    await settle();
+    expect([liars, certified]).toEqual([[1], [[wideBlock, "valid"]]]);
+  });
+
+  it("DA-7: verifies its own shards at once, and false shards do not delay the request for the payload", async () => {
+    const { keeper, clock, searches, liars } = await openPayloads({ members });
+    keeper.certify(wideHeader, View(4n));
+    await settle();
+    expect(keeper.takeShards(wideBlock, 0, falseShards(0))).toMatchObject({ code: "shard-proof" });
+    keeper.takeShards(wideBlock, 1, falseShards(1));
+    clock.advance(SHARDS_PAUSE_MS);
+    expect([liars, searches.length]).toEqual([[1], 1]);
+  });
+});
 
 describe("PayloadKeeper", () => {
   it("DA-5: certifies a block as valid once k shards have arrived and the payload is stored", async () => {

@@ -24,6 +24,8 @@ export interface OpenPayloads {
   readonly certified: [Hash, string][];
   readonly arrived: Hash[];
   readonly searches: Search[];
+  /** The seats whose deferred shards were false. */
+  readonly liars: number[];
 }
 
 export interface PayloadsOptions {
@@ -42,6 +44,7 @@ export async function openPayloads(options: PayloadsOptions = {}): Promise<OpenP
   const certified: [Hash, string][] = [];
   const arrived: Hash[] = [];
   const searches: Search[] = [];
+  const liars: number[] = [];
   const keeper = new PayloadKeeper(
     {
       clock,
@@ -53,11 +56,12 @@ export async function openPayloads(options: PayloadsOptions = {}): Promise<OpenP
       search: (block, take, signal) => searches.push({ block, take, signal }),
       certified: (_, hash, verdict) => certified.push([hash, verdict]),
       arrived: (hash) => arrived.push(hash),
+      falseShard: (seat) => liars.push(seat),
       failed: (error) => {
         throw error;
       },
     },
     members,
   );
-  return { keeper, clock, chain, certified, arrived, searches };
+  return { keeper, clock, chain, certified, arrived, searches, liars };
 }
