@@ -24,7 +24,7 @@ function expectOrdinaryPaths(size: number, indexes: readonly number[]): void {
   );
 }
 
-describe("a multiproof", () => {
+describe("TREE-5: a multiproof", () => {
   it("yields the root and the ordinary paths, for every choice of leaves of a small tree", () => {
     for (let size = 1; size <= 7; size++) {
       for (let chosen = 1; chosen < 1 << size; chosen++) {
