@@ -1,6 +1,6 @@
 /**
  * Measures how fast a client reads and verifies a sparse namespace on a pregenerated chain. The client and the gateway
- * share one process.
+ * share one process. It also measures lookups by hash in a large index, and in one a tenth of its size.
  */
 import { createNativeBls } from "../../src/base/crypto/blsNative.ts";
 import { systemClock } from "../../src/base/runtime/clock.ts";
@@ -22,6 +22,7 @@ import { memoryNode } from "../node/gateway/http/memoryNode.ts";
 import { Chain, config, domain, EPOCH_LENGTH, genesis, makeCommittee } from "../support/chain.ts";
 import { commandLine, positive } from "../support/commandLine.ts";
 import { upgradeStatus, VERSIONS } from "../support/upgradeStatus.ts";
+import { measureLookups } from "./lookups.ts";
 
 const NAMESPACE = NamespaceId(901_001n);
 /** Only every nth block contains transactions of the namespace. */
@@ -34,8 +35,9 @@ const values = commandLine("bench read", "measures how fast a client reads a spa
   .option("--blocks <n>", "blocks to read", positive, 4_000)
   .option("--others <n>", "other namespaces in each block", positive, 0)
   .option("--payload <bytes>", "size of each other namespace in a block", positive, 20_000)
+  .option("--indexed <n>", "transactions in the large index", positive, 1_000_000)
   .parse()
-  .opts<{ blocks: number; others: number; payload: number }>();
+  .opts<{ blocks: number; others: number; payload: number; indexed: number }>();
 
 function payloadOf(namespaces: readonly NamespaceId[], bytes: number): Payload.Payload {
   const count = Math.ceil(bytes / TRANSACTION_BYTES);
@@ -147,5 +149,7 @@ for (const pass of ["first", "second"]) {
     blocksPerCpuSecond: Math.round((values.blocks * 1e6) / (user + system)),
   });
 }
-process.stdout.write(`${JSON.stringify({ ...values, passes })}\n`);
+ports.archive.close();
+const lookups = [await measureLookups(values.indexed / 10), await measureLookups(values.indexed)];
+process.stdout.write(`${JSON.stringify({ ...values, passes, lookups })}\n`);
 process.exit(0);

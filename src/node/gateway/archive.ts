@@ -1,7 +1,6 @@
 import { equalBytes } from "../../base/codec/hex.ts";
-import { hashBytes, hashFromBytes, type Hash } from "../../base/crypto/hash.ts";
+import { HASH_BYTES, hashBytes, hashFromBytes, type Hash } from "../../base/crypto/hash.ts";
 import { assert, expectPresent } from "../../base/runtime/assert.ts";
-import { checkFormat } from "../../base/storage/format.ts";
 import type { BlockSummary, Extent, FinalizationQuery } from "../../protocol/api/history.ts";
 import type * as Certificate from "../../protocol/Certificate.ts";
 import type * as Committee from "../../protocol/Committee.ts";
@@ -13,57 +12,28 @@ import { CommitteeId, Height, NO_COMMITTEE, type Epoch, type NamespaceId } from 
 import type { FinalizationAt } from "../chain/chainStore.ts";
 import type { EvidenceAt } from "../chain/evidenceStore.ts";
 import * as Records from "../chain/records.ts";
-import { IndexDatabase, type Row } from "./indexDatabase.ts";
+import { bytesIn, IndexDatabase, integerIn, type Row } from "./indexDatabase.ts";
 import { IndexError, removeIndex } from "./indexFile.ts";
 import { EPOCHS_MAX, observed, type EpochRecord } from "./participation.ts";
+import { viewOf, type Located } from "./places/entry.ts";
+import { GENERATION_HEIGHTS } from "./places/oldRows.ts";
+import { PlaceIndex } from "./places/placeIndex.ts";
+import type { RunsSizes } from "./places/runs.ts";
+import { prepareSchema } from "./schema.ts";
 import { decodeSummary, encodeSummary, summaryOf } from "./summary.ts";
 
-/** The schema version. An index with an earlier version is rebuilt, and one with a later version is refused. */
-const VERSION = 5;
-const VERSION_PLAUSIBLE_MAX = 1_000;
-/**
- * Transaction ids are random, so a commit writes almost one page per transaction. The archive therefore commits in
- * large batches. After a crash, it reads the missing blocks from the node again.
- */
+export { GENERATION_HEIGHTS };
+
+/** The archive commits in large batches. After a crash, it reads the missing blocks from the node again. */
 const COMMIT_BLOCKS = 256;
 const COMMIT_TRANSACTIONS = 20_000;
-/** Transactions are grouped into generations of this many blocks, and pruned a generation at a time. */
-export const GENERATION_HEIGHTS = 1_000_000n;
 /** The maximum number of rows that one `prune` call deletes from each table. */
 export const PRUNED_MAX = 10_000;
-/** Transaction ids use a hash truncated to this length. An attacker who finds a collision harms only themselves. */
-const ID_HASH_BYTES = 16;
 const SQL_INTEGER_MAX = 2n ** 63n - 1n;
-
-const SCHEMA = `
-  CREATE TABLE blocks (height INTEGER PRIMARY KEY, hash BLOB NOT NULL UNIQUE, record BLOB NOT NULL) STRICT;
-  CREATE TABLE finalizations (height INTEGER PRIMARY KEY, record BLOB NOT NULL) STRICT;
-  CREATE TABLE handovers (epoch INTEGER PRIMARY KEY, height INTEGER NOT NULL) STRICT;
-  CREATE TABLE history (position INTEGER PRIMARY KEY, hash BLOB NOT NULL) STRICT;
-  CREATE TABLE transactions (
-    generation INTEGER NOT NULL, id BLOB NOT NULL, height INTEGER NOT NULL, position INTEGER NOT NULL,
-    PRIMARY KEY (generation, id)
-  ) STRICT, WITHOUT ROWID;
-  CREATE TABLE contents (
-    generation INTEGER NOT NULL, namespace INTEGER NOT NULL, height INTEGER NOT NULL,
-    PRIMARY KEY (generation, namespace, height)
-  ) STRICT, WITHOUT ROWID;
-  CREATE TABLE tables (height INTEGER PRIMARY KEY, record BLOB NOT NULL) STRICT;
-  CREATE TABLE summaries (height INTEGER PRIMARY KEY, record BLOB NOT NULL) STRICT;
-  CREATE TABLE committees (id INTEGER PRIMARY KEY, record BLOB NOT NULL) STRICT;
-  CREATE TABLE epochs (
-    epoch INTEGER PRIMARY KEY, started_at INTEGER NOT NULL, committee INTEGER NOT NULL,
-    finalizations INTEGER NOT NULL, active BLOB NOT NULL
-  ) STRICT;
-  CREATE TABLE evidence (number INTEGER PRIMARY KEY, record BLOB NOT NULL) STRICT;
-  PRAGMA user_version = ${String(VERSION)};
-`;
-
-const TABLES = [...SCHEMA.matchAll(/CREATE TABLE (\w+)/g)].map(([, name]) => name);
 
 /** A final block with the contents of its payload, unless that was pruned. */
 export interface ArchivedBlock extends Records.FinalBlock {
-  readonly contents: Payload.Contents | undefined;
+  readonly contents: readonly Omit<Payload.NamespaceContents, "hashes">[] | undefined;
   /** See `BlockSummary`. */
   readonly finalMs?: number;
 }
@@ -82,12 +52,13 @@ export interface ArchiveOptions {
 }
 
 /**
- * The gateway's SQLite index of the chain. The file can be deleted at any time, because it is rebuilt from the node and
+ * The gateway's index of the chain. It can be deleted at any time, because it is rebuilt from the node and
  * the payload files.
  */
 export class Archive {
   readonly #database: IndexDatabase;
   readonly #history: HistoryTree.HashLog;
+  readonly #places: PlaceIndex;
   #tip: Records.FinalBlock | undefined;
   #uncommitted = { blocks: 0, transactions: 0 };
 
@@ -102,6 +73,7 @@ export class Archive {
       },
     };
     this.#tip = this.#database.get(blockIn, "SELECT * FROM blocks ORDER BY height DESC LIMIT 1");
+    this.#places = new PlaceIndex(database);
   }
 
   /** Opens the index, or starts an empty one if it is damaged or outdated. Throws `IndexError` and `UnknownFormatError`. */
@@ -119,7 +91,7 @@ export class Archive {
   static #openOnce(path: string, { onFailure }: ArchiveOptions): Archive {
     const database = new IndexDatabase(path);
     try {
-      prepareSchema(database, path);
+      prepareSchema(database);
       const archive = new Archive(database);
       if (onFailure !== undefined) database.onFailure(onFailure);
       return archive;
@@ -142,9 +114,15 @@ export class Archive {
     return this.#tip;
   }
 
+  /** The size of the index of transactions. */
+  get sizes(): RunsSizes {
+    return this.#places.sizes;
+  }
+
   /** Appends blocks after the tip, along with any finalizations for them. */
   async append(blocks: readonly ArchivedBlock[], certificates: readonly Certificate.Certificate[]): Promise<void> {
     const hashes = blocks.map(({ header }) => hashBytes(Header.hash(header)));
+    await this.#places.ready();
     this.#database.begin();
     await HistoryTree.append(this.#history, Number(this.size), hashes);
     for (const [i, block] of blocks.entries()) this.#insert(block, expectPresent(hashes[i], "the hash of a block"));
@@ -152,6 +130,7 @@ export class Archive {
     this.#observe(blocks, certificates);
     const last = blocks.at(-1);
     if (last !== undefined) this.#tip = { header: last.header, place: last.place };
+    this.#uncommitted.transactions += this.#places.step();
     const { blocks: count, transactions } = this.#uncommitted;
     if (count >= COMMIT_BLOCKS || transactions >= COMMIT_TRANSACTIONS) this.#commit();
   }
@@ -161,24 +140,12 @@ export class Archive {
     this.#database.run("INSERT INTO blocks VALUES (?, ?, ?)", height, hash, Records.block.encode({ header, place }));
     if (Header.isHandover(header)) this.#database.run("INSERT INTO handovers VALUES (?, ?)", epoch, height);
     this.#uncommitted.blocks += 1;
-    if (contents !== undefined) {
-      this.#database.run("INSERT INTO summaries VALUES (?, ?)", height, encodeSummary(summaryOf(contents, finalMs)));
-    }
-    for (const { namespace, hashes } of contents ?? []) {
+    if (contents === undefined) return;
+    this.#database.run("INSERT INTO summaries VALUES (?, ?)", height, encodeSummary(summaryOf(contents, finalMs)));
+    for (const { namespace } of contents) {
       this.#database.run("INSERT INTO contents VALUES (?, ?, ?)", generationOf(height), signed(namespace), height);
-      this.#uncommitted.transactions += hashes.length;
-      for (const [index, transaction] of hashes.entries()) {
-        const id = idOf(namespace, hashBytes(transaction));
-        // If a transaction occurs twice, the first occurrence wins.
-        this.#database.run(
-          "INSERT OR IGNORE INTO transactions VALUES (?, ?, ?, ?)",
-          generationOf(height),
-          id,
-          height,
-          index,
-        );
-      }
     }
+    this.#places.add(Number(height), contents);
   }
 
   #insertFinalization(certificate: Certificate.Certificate): void {
@@ -218,9 +185,8 @@ export class Archive {
     this.#database.run("DELETE FROM finalizations WHERE height >= ?", size);
     this.#database.run("DELETE FROM handovers WHERE height >= ?", size);
     this.#database.run("DELETE FROM history WHERE position >= ?", HistoryTree.logLength(Number(size)));
-    for (const table of ["transactions", "contents"]) {
-      this.#database.run(`DELETE FROM ${table} WHERE generation >= ? AND height >= ?`, generationOf(size), size);
-    }
+    this.#database.run("DELETE FROM contents WHERE generation >= ? AND height >= ?", generationOf(size), size);
+    this.#places.truncate(Number(size));
     this.#database.run("DELETE FROM tables WHERE height >= ?", size);
     this.#database.run("DELETE FROM summaries WHERE height >= ?", size);
     this.#tip = this.#database.get(blockIn, "SELECT * FROM blocks ORDER BY height DESC LIMIT 1");
@@ -228,15 +194,11 @@ export class Archive {
     this.#commit();
   }
 
-  /** Deletes generations whose payloads were pruned, a limited number of rows in each call. */
+  /** Deletes what describes the payloads that were pruned, a limited number of rows in each call. */
   prune(below: Height): void {
     if (below === 0n) return;
     this.#database.begin();
-    this.#database.run(
-      `DELETE FROM transactions WHERE (generation, id) IN
-        (SELECT generation, id FROM transactions WHERE generation < ? LIMIT ${String(PRUNED_MAX)})`,
-      generationOf(below),
-    );
+    this.#places.prune(Number(below));
     this.#database.run(
       `DELETE FROM contents WHERE (generation, namespace, height) IN
         (SELECT generation, namespace, height FROM contents WHERE generation < ? LIMIT ${String(PRUNED_MAX)})`,
@@ -274,13 +236,8 @@ export class Archive {
 
   /** Returns the location of a final transaction. */
   placeOf(namespace: NamespaceId, hash: Hash): Place | undefined {
-    const id = idOf(namespace, hashBytes(hash));
-    const sql = "SELECT height, position FROM transactions WHERE generation = ? AND id = ?";
-    for (let generation = 0n; generation <= generationOf(this.size); generation++) {
-      const place = this.#database.get(placeIn, sql, generation, id);
-      if (place !== undefined) return place;
-    }
-    return undefined;
+    const found = this.#places.find(namespace, viewOf(hashBytes(hash)), 0);
+    return found && placeFrom(found);
   }
 
   /**
@@ -289,9 +246,10 @@ export class Archive {
    */
   placesOf(batch: readonly { readonly namespace: NamespaceId }[], leaves: Uint8Array): ReadonlyMap<number, Place> {
     const places = new Map<number, Place>();
+    const hashes = viewOf(leaves);
     for (const [i, { namespace }] of batch.entries()) {
-      const place = this.placeOf(namespace, hashFromBytes(leaves.subarray(32 * i, 32 * i + 32)));
-      if (place !== undefined) places.set(i, place);
+      const found = this.#places.find(namespace, hashes, HASH_BYTES * i);
+      if (found !== undefined) places.set(i, placeFrom(found));
     }
     return places;
   }
@@ -401,45 +359,29 @@ export class Archive {
     }
   }
 
+  /** Resolves when the files that are being synced or deleted are done. */
+  idle(): Promise<void> {
+    return this.#places.idle();
+  }
+
   close(): void {
+    this.#places.close();
     this.#database.close();
   }
 
   #commit(): void {
     this.#database.commit();
+    this.#places.committed();
     this.#uncommitted = { blocks: 0, transactions: 0 };
   }
-}
-
-/** Creates the tables of a new index, or checks those of an existing one. */
-function prepareSchema(database: IndexDatabase, path: string): void {
-  const version = database.get((row) => integerIn(row, "user_version"), "PRAGMA user_version");
-  // SQLite's header has no checksum, so a number that no release could have reached is damage.
-  if (Number(version) <= VERSION_PLAUSIBLE_MAX)
-    checkFormat({ name: "the gateway's index", version: VERSION }, path, Number(version));
-  // Commits are not synced to disk. A power failure can lose the latest ones but cannot corrupt the file.
-  database.exec("PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA cache_size = -16000");
-  const tables = database.all((row) => row["name"], "SELECT name FROM sqlite_schema WHERE type = 'table'");
-  if (tables.length === 0) {
-    database.exec(`BEGIN; ${SCHEMA} COMMIT`);
-    return;
-  }
-  if (version !== BigInt(VERSION)) database.damaged(`it has schema version ${String(version)}`);
-  const missing = TABLES.find((name) => !tables.includes(name));
-  if (missing !== undefined) database.damaged(`the table ${missing} is missing`);
-  // SQLite opens a file that it cannot write without complaint.
-  database.exec(`BEGIN; PRAGMA user_version = ${String(VERSION)}; ROLLBACK`);
 }
 
 function generationOf(height: bigint): bigint {
   return height / GENERATION_HEIGHTS;
 }
 
-function idOf(namespace: NamespaceId, hash: Uint8Array): Uint8Array {
-  const id = Buffer.alloc(ID_HASH_BYTES + 8);
-  id.set(hash.subarray(0, ID_HASH_BYTES));
-  id.writeBigUInt64BE(namespace, ID_HASH_BYTES);
-  return id;
+function placeFrom({ height, index }: Located): Place {
+  return { height: Height(BigInt(height)), index };
 }
 
 /** SQLite has no unsigned integers. */
@@ -470,10 +412,6 @@ function evidenceIn(row: Row): EvidenceAt {
   return { number: Number(integerIn(row, "number")), evidence: Records.evidence.decode(bytesIn(row, "record")) };
 }
 
-function placeIn(row: Row): Place {
-  return { height: heightIn(row), index: Number(integerIn(row, "position")) };
-}
-
 function heightIn(row: Row): Height {
   return Height(integerIn(row, "height"));
 }
@@ -489,16 +427,4 @@ function epochIn(row: Row): EpochRecord {
     finalizations: Number(integerIn(row, "finalizations")),
     active: bytesIn(row, "active"),
   };
-}
-
-function integerIn(row: Row, column: string): bigint {
-  const value = row[column];
-  assert(typeof value === "bigint", `column ${column} holds integers`);
-  return value;
-}
-
-function bytesIn(row: Row, column: string): Uint8Array {
-  const value = row[column];
-  assert(value instanceof Uint8Array, `column ${column} holds bytes`);
-  return value;
 }

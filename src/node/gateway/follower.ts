@@ -31,6 +31,8 @@ export interface FollowerPorts {
   readonly limits: BlockLimits;
 }
 
+type DescribedBlock = Omit<ArchivedBlock, "contents"> & { readonly contents: Payload.Contents | undefined };
+
 /** A change to the archive, which queries already reflect. */
 export type ChainChange =
   /** `contents` is undefined if the payload was pruned, or could not be restored. */
@@ -180,7 +182,7 @@ export class Follower {
     const before = height === 0n ? undefined : archive.blockAt(Height(height - 1n));
     if (height > 0n && (before === undefined || Header.hash(before.header) !== parent)) return false;
     if (height < archive.size) this.#rollBack(height);
-    const archived: ArchivedBlock[] = [];
+    const archived: DescribedBlock[] = [];
     const nowMs = this.#ports.clock.wallMs();
     for (const block of fresh) {
       await this.#learnCommittee(block.header.committee);
@@ -215,7 +217,7 @@ export class Follower {
   }
 
   /** The contents stay undefined if the payload was pruned, or could not be restored. */
-  async #withContents(block: FinalBlock): Promise<ArchivedBlock> {
+  async #withContents(block: FinalBlock): Promise<DescribedBlock> {
     const { payloads, node, limits } = this.#ports;
     const bytes = await readPayload(payloads, block);
     if (bytes !== undefined) return { ...block, contents: Payload.contents(decodePayload(bytes, limits)) };

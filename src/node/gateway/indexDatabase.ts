@@ -1,5 +1,6 @@
 import { DatabaseSync, type SQLInputValue, type SQLOutputValue, type StatementSync } from "node:sqlite";
 
+import { assert } from "../../base/runtime/assert.ts";
 import { messageOf } from "../../base/runtime/errors.ts";
 import { checkIndexFiles, damage, sqliteFailure, type IndexError } from "./indexFile.ts";
 
@@ -7,7 +8,7 @@ export type Row = Readonly<Record<string, SQLOutputValue>>;
 
 /** The SQLite connection behind the archive. It notices every failure, whichever request runs into it. */
 export class IndexDatabase {
-  readonly #path: string;
+  readonly path: string;
   readonly #database: DatabaseSync;
   readonly #statements = new Map<string, StatementSync>();
   #onFailure: (error: IndexError) => void = () => undefined;
@@ -15,7 +16,7 @@ export class IndexDatabase {
 
   /** Throws `IndexError`, as every method does. */
   constructor(path: string) {
-    this.#path = path;
+    this.path = path;
     checkIndexFiles(path);
     this.#database = this.#guarded(() => new DatabaseSync(path, { readBigInts: true }));
   }
@@ -53,9 +54,25 @@ export class IndexDatabase {
     return this.#guarded(() => this.#prepare(sql).all(...values)).map((row) => this.#converted(read, row));
   }
 
+  tables(): string[] {
+    return this.all((row) => textIn(row, "name"), "SELECT name FROM sqlite_schema WHERE type = 'table'");
+  }
+
   /** Reports content that cannot be right. */
   damaged(reason: string): never {
-    return this.#fail(damage(this.#path, reason));
+    return this.fail(damage(this.path, reason));
+  }
+
+  /** Reports a failure of the index, after which every method throws it. */
+  fail(failure: IndexError): never {
+    this.#failure = failure;
+    this.#onFailure(failure);
+    throw failure;
+  }
+
+  /** Throws if the index has failed. */
+  check(): void {
+    if (this.#failure !== undefined) throw this.#failure;
   }
 
   /** Commits and closes. After a failure, it discards what is uncommitted. */
@@ -77,20 +94,14 @@ export class IndexDatabase {
 
   #guarded<T>(work: () => T): T {
     // SQLite may have rolled back the open transaction, so any later write would leave a gap.
-    if (this.#failure !== undefined) throw this.#failure;
+    this.check();
     try {
       return work();
     } catch (error) {
-      const failure = sqliteFailure(this.#path, error);
+      const failure = sqliteFailure(this.path, error);
       if (failure === undefined) throw error;
-      return this.#fail(failure);
+      return this.fail(failure);
     }
-  }
-
-  #fail(failure: IndexError): never {
-    this.#failure = failure;
-    this.#onFailure(failure);
-    throw failure;
   }
 
   #prepare(sql: string): StatementSync {
@@ -100,4 +111,26 @@ export class IndexDatabase {
     this.#statements.set(sql, statement);
     return statement;
   }
+}
+
+export function integerIn(row: Row, column: string): bigint {
+  const value = row[column];
+  assert(typeof value === "bigint", `column ${column} holds integers`);
+  return value;
+}
+
+export function bytesIn(row: Row, column: string): Uint8Array {
+  const value = row[column];
+  assert(value instanceof Uint8Array, `column ${column} holds bytes`);
+  return value;
+}
+
+export function numberIn(row: Row, column: string): number {
+  return Number(integerIn(row, column));
+}
+
+export function textIn(row: Row, column: string): string {
+  const value = row[column];
+  assert(typeof value === "string", `column ${column} holds text`);
+  return value;
 }

@@ -5,6 +5,10 @@ import { codeOf, messageOf } from "../../base/runtime/errors.ts";
 /** The files of the gateway's index, and what their failures mean. */
 
 const SUFFIXES = ["", "-wal", "-shm"];
+/** The folder of the runs lies beside the database. */
+export const RUNS_SUFFIX = "-runs";
+/** The path of an index that is not kept. */
+export const IN_MEMORY = ":memory:";
 
 /** The index cannot be used. The message names the file. */
 export class IndexError extends Error {
@@ -21,7 +25,7 @@ export class IndexError extends Error {
 /** Deletes the index. Throws `IndexError`. */
 export function removeIndex(path: string): void {
   // The main file goes first, because SQLite discards a log that has no database.
-  for (const suffix of SUFFIXES) {
+  for (const suffix of [...SUFFIXES, RUNS_SUFFIX]) {
     try {
       rmSync(path + suffix, { force: true, recursive: true });
     } catch (error) {
@@ -37,6 +41,12 @@ export function removeIndex(path: string): void {
 
 /** System errors that concern one file rather than the machine. */
 const FILE_FAULTS = ["EACCES", "EPERM", "EISDIR", "ELOOP", "ENOENT", "ENXIO", "EIO", "EUCLEAN"];
+
+/** Explains a system error on a run or its folder. */
+export function fileFailure(path: string, error: unknown): IndexError {
+  const code = codeOf(error) ?? messageOf(error);
+  return new IndexError(path, `cannot be used: ${code}`, [...FILE_FAULTS, "ENOTDIR", "EEXIST"].includes(code));
+}
 
 /**
  * Throws `IndexError` if one of the files exists but cannot be read and written. SQLite would not say which, or why.

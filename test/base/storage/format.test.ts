@@ -93,8 +93,8 @@ describe("FORMAT-1: a store of a later release", () => {
       database.exec(`CREATE TABLE IF NOT EXISTS other (a); PRAGMA user_version = ${version}`);
       database.close();
     };
-    withVersion(6);
-    await expectRefusal(() => Archive.open(at("index")), 6, 5);
+    withVersion(7);
+    await expectRefusal(() => Archive.open(at("index")), 7, 6);
     withVersion(4);
     const archive = Archive.open(at("index"));
     expect(archive.size).toBe(0n);
