@@ -10,29 +10,38 @@ import { fileURLToPath } from "node:url";
 const FOLDER = fileURLToPath(new URL("../src/base/crypto/", import.meta.url));
 /** Another version would produce other bytes. */
 const COMPILER = "clang-14";
-const FLAGS = [
-  ...["--target=wasm32", "-O3", "-msimd128", "-mbulk-memory", "-nostdlib", "-Wall", "-Werror"],
-  ...["-Wl,--no-entry", "-Wl,--strip-all", "-Wl,--export=__heap_base"],
+const COMPILE = ["--target=wasm32", "-O3", "-msimd128", "-mbulk-memory", "-Wall", "-Werror", "-c"];
+/** Linking is a step of its own, because with `-O3` clang would also run `wasm-opt` on machines that have it. */
+const LINK = [
+  "--target=wasm32",
+  "-nostdlib",
+  "-Wl,--no-entry,--strip-all,--export=__heap_base",
   // The memory is 9 MiB and cannot grow. Pages that are never touched cost nothing.
-  ...["-Wl,--initial-memory=9437184", "-Wl,--max-memory=9437184"],
+  "-Wl,--initial-memory=9437184,--max-memory=9437184",
 ];
 
 /** Ties a binary to the source and the flags, so that a test can notice a stale one without a compiler. */
 export function fingerprintOf(base64: string): string {
   const source = readFileSync(join(FOLDER, "kernels.c"), "utf8").replaceAll("\r", "");
   return createHash("sha256")
-    .update(JSON.stringify([COMPILER, FLAGS, source, base64]))
+    .update(JSON.stringify([COMPILER, COMPILE, LINK, source, base64]))
     .digest("hex");
+}
+
+function runCompiler(args: readonly string[]): void {
+  const run = spawnSync(COMPILER, args, { cwd: FOLDER, encoding: "utf8" });
+  if (run.status === 0) return;
+  const cause = run.error?.message ?? run.stderr;
+  throw new Error(`The kernels did not compile. They need the packages clang-14 and lld-14.\n${cause}`);
 }
 
 function compile(): string {
   const folder = mkdtempSync(join(tmpdir(), "crema-kernels-"));
   try {
-    const output = join(folder, "kernels.wasm");
-    const run = spawnSync(COMPILER, [...FLAGS, "kernels.c", "-o", output], { cwd: FOLDER, encoding: "utf8" });
-    if (run.status === 0) return readFileSync(output, "base64");
-    const cause = run.error?.message ?? run.stderr;
-    throw new Error(`The kernels did not compile. They need the packages clang-14 and lld-14.\n${cause}`);
+    const [object, binary] = [join(folder, "kernels.o"), join(folder, "kernels.wasm")];
+    runCompiler([...COMPILE, "kernels.c", "-o", object]);
+    runCompiler([...LINK, object, "-o", binary]);
+    return readFileSync(binary, "base64");
   } finally {
     rmSync(folder, { recursive: true });
   }

@@ -24,7 +24,7 @@ const FOLDER = join(ROOT, "dist");
 const MANIFEST = join(ROOT, "package.json");
 const SAVED_MANIFEST = join(FOLDER, "repository.json");
 
-/** Every program that uses the SDK needs these. */
+/** Every program that uses the SDK needs these, except for hash-wasm, which checks the files of a node's stores. */
 const DEPENDENCIES = ["@noble/curves", "@noble/hashes", "ethers", "hash-wasm", "yaml", "zod"];
 /** The dashboard's files. The repository's optional dependencies, which cannot be bundled either, are added to this. */
 const OPTIONAL = ["@bull-board/ui"];

@@ -1,6 +1,6 @@
 import { equalBytes } from "../codec/hex.ts";
 import { Writer } from "../codec/writer.ts";
-import { assert } from "../runtime/assert.ts";
+import { assert, AssertionError } from "../runtime/assert.ts";
 import { HASH_BYTES, keccak256, keccak256Many } from "./hash.ts";
 import { kernels } from "./kernels.ts";
 
@@ -58,7 +58,8 @@ export function rootOf(tree: Tree): Uint8Array {
 /** The inclusion proof of a leaf, from the leaf upwards. */
 export function proof(tree: Tree, index: number): Uint8Array[] {
   const leaves = tree[0]?.length ?? 0;
-  assert(index >= 0 && index < leaves, `leaf ${String(index)} must be below ${String(leaves)}`);
+  if (!(index >= 0 && index < leaves))
+    throw new AssertionError(`leaf ${String(index)} must be below ${String(leaves)}`);
   return tree.flatMap((level, depth) => level[(index >> depth) ^ 1] ?? []);
 }
 

@@ -1,5 +1,5 @@
 import { concatBytes, fromHex } from "../codec/hex.ts";
-import { assert } from "../runtime/assert.ts";
+import { assert, AssertionError } from "../runtime/assert.ts";
 import { keccak256, keccakHash, type Hash } from "./hash.ts";
 
 /** The EIP-712 member types that the protocol uses. Each is encoded as one word. */
@@ -49,14 +49,15 @@ function word(type: WordType, value: WordValue): Uint8Array {
   if (type === "string") return keccak256(textEncoder.encode(String(value)));
   const bits = BITS[type];
   if (bits !== undefined) {
-    assert(typeof value === "bigint" && value >= 0n && value < 1n << bits, `${String(value)} must be a ${type}`);
+    if (typeof value !== "bigint" || value < 0n || value >= 1n << bits)
+      throw new AssertionError(`${String(value)} must be a ${type}`);
     return wordOf(value);
   }
-  assert(typeof value === "string", `${type} values are 0x strings`);
+  if (typeof value !== "string") throw new AssertionError(`${type} values are 0x strings`);
   const bytes = fromHex(value);
   if (type === "bytes") return keccak256(bytes);
   const length = type === "address" ? ADDRESS_BYTES : WORD_BYTES;
-  assert(bytes.length === length, `${value} must be ${String(length)} bytes`);
+  if (bytes.length !== length) throw new AssertionError(`${value} must be ${String(length)} bytes`);
   return length === WORD_BYTES ? bytes : concatBytes(new Uint8Array(WORD_BYTES - length), bytes);
 }
 

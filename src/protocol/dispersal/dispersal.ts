@@ -87,7 +87,7 @@ export function payloadOf({ shards, payloadLengthBytes }: Dispersal): Uint8Array
 
 /** One shard with its proof, without a copy. */
 export function shardAt({ shards, layout, tree }: Dispersal, index: number): Shard {
-  assert(index >= 0 && index < layout.total, `shard ${String(index)} must exist`);
+  assert(index >= 0 && index < layout.total, "the shard must exist");
   return { index, bytes: bytesOf(shards, layout, index), proof: Merkle.proof(tree, index) };
 }
 

@@ -1,0 +1,5 @@
+import { describe } from "vitest";
+
+import { itCodesAsReleased } from "./releasedShards.ts";
+
+describe("with the kernels", itCodesAsReleased);
