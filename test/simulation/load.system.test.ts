@@ -1,5 +1,6 @@
 import { beforeAll, describe, expect, it } from "vitest";
 
+import { FIRST_VERSION } from "../../src/protocol/Rules.ts";
 import { Height, NamespaceId, U64_MAX } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
 import { createLeaseUser, leaseWithKey, submitterOf } from "../../src/sdk/transactions/lease.ts";
@@ -190,6 +191,37 @@ describe("load", () => {
     });
     expect([leased.acceptedAtMs.size, leased.refused, leased.lost]).toEqual([60, 0, 0]);
     expect(leased.p99Ms).toBeLessThan(500);
+  });
+
+  it.each([
+    ["today's software", undefined],
+    ["two members of the first release", FIRST_VERSION],
+  ])("LEASE-16: with %s, each transaction of a signed batch is final, and its lease pays once", async (_, older) => {
+    const [seed, namespace] = [new Uint8Array(32).fill(9), NamespaceId(77n)];
+    const world = new World({ seed: 7n, config: quickConfig(), validators: [honest, honest, honest, honest] });
+    if (older !== undefined) for (const machine of world.machines.slice(2)) machine.versionMax = older;
+    const lease = { id: 1n, namespace, submitter: submitterOf(seed), bytesPerSecond: 1_000_000 };
+    world.l1.leases = [{ ...lease, fromMs: 0n, untilMs: U64_MAX }];
+    const clock = new ProcessClock(world.scheduler, world.config.genesisTimeMs, 0);
+    const lessee = createLeaseUser([leaseWithKey(1n, namespace, seed)], world.domain.salt, clock);
+    const [batches, size] = [12, 100];
+    const kinds: string[] = [];
+    world.start();
+    for (let index = 0; index < batches; index++) {
+      await world.run(START_MS + 50 * index);
+      const datas = Array.from({ length: size }, (_, at) => Uint8Array.of(index, at));
+      const batch = await lessee.signBatch(namespace, datas);
+      void world.machines[index % 2]?.engine?.submitBatch(batch).then((outcomes) => {
+        kinds.push(...outcomes.map(({ kind }) => kind));
+      });
+    }
+    await world.run(START_MS + 50 * batches + 1_000);
+    expect(kinds).toEqual(Array.from({ length: batches * size }, () => "accepted"));
+    for (const { engine } of world.machines) {
+      expect(engine?.core.leaseChargedBytes()).toBe(batches * size * (Transaction.LEASED_OVERHEAD_BYTES + 2));
+      expect(engine?.sizes()).toMatchObject({ mempoolTransactions: 0 });
+    }
+    expect([world.network.complaints, world.trace.fatal]).toEqual([[], []]);
   });
 
   it("FREE-1: all members together accept no more free traffic than the limit, and none of it waits", async () => {

@@ -64,9 +64,10 @@ export function submit(
   if (fault !== undefined) return fault;
   const claimed = ports.leases.claim(transaction, BigInt(ports.clock.wallMs()));
   if (!claimed.ok) {
+    if (!Transaction.isSignedInBatch(transaction.envelope)) return invalid(claimed);
     // A user who has lost the stream can still wait for a transaction that came in a batch.
-    const isKnown = Transaction.isSignedInBatch(transaction.envelope) && Mempool.has(ports.mempool, transaction);
-    return isKnown ? { kind: "duplicate", hash: Transaction.hash(transaction) } : invalid(claimed);
+    const hash = Transaction.hash(transaction);
+    return Mempool.knows(ports.mempool, transaction.namespace, hash) ? { kind: "duplicate", hash } : invalid(claimed);
   }
   const admission = new Admission(ports, source, sender);
   const charge = admission.find(transaction, claimed.claim);

@@ -154,6 +154,9 @@ describe("a batch under a lease", () => {
     const kinds = (): string[] =>
       transactionsOf(Batch.part(batch, [0, 1])).map((each) => submit(node, each, self).kind);
     expect(kinds()).toEqual(["duplicate", "invalid"]);
+    const keys = batch.envelopes.map((envelope) => Transaction.keyOf(namespace, Transaction.hash({ envelope })));
+    Mempool.markIncluded(node.mempool, keys.slice(0, 1));
+    expect(kinds()).toEqual(["duplicate", "invalid"]);
     node.leases.finalized({ timestamp: node.now + 60_000n, leased: [] }, () => true);
     expect(kinds()).toEqual(["duplicate", "accepted"]);
   });
