@@ -3,20 +3,23 @@ import type * as z from "zod";
 import { bytes, count } from "../base/codec/arguments.ts";
 import type { ProblemCode } from "../protocol/api/problemKinds.ts";
 import { Height, type NamespaceId } from "../protocol/scalars.ts";
+import { SIGNED_IN_BATCH } from "../protocol/Transaction.ts";
 import * as ChainData from "./arguments/chainData.ts";
 import * as Options from "./arguments/options.ts";
 import { committeeId, epoch, hash, namespaceId, timestampMs } from "./arguments/values.ts";
+import { Batcher, type BatcherParts } from "./batches/batcher.ts";
 import { followBlocks, followNamespace } from "./blocks/follow.ts";
 import { heightAt } from "./blocks/heightAt.ts";
 import { readRules, type RulesReader } from "./blocks/rules.ts";
 import type { ClientLimits, LenientClient } from "./client.ts";
 import { withDeadline, type CallOptions } from "./deadline.ts";
+import { hasCode } from "./errors.ts";
 import type { CheckpointSource } from "./l1/checkpointSource.ts";
 import * as L1Proof from "./l1/l1Proof.ts";
 import { PROOF_TIMEOUT_MS, waitForNamespaceProof, waitForProof } from "./l1/lastingProof.ts";
 import { confirmation, unless, waitForFinality } from "./transactions/confirmation.ts";
 import { readSigned, signEthereum } from "./transactions/ethereum.ts";
-import type { UseLease } from "./transactions/lease.ts";
+import type { LeaseUser } from "./transactions/lease.ts";
 import { enqueue, submit, type Input, type Submission, type Submitter } from "./transactions/submit.ts";
 import * as Endpoints from "./transport/endpoints.ts";
 import { diagnose, findOtherCheckpoint, type Inquiry } from "./trust/diagnosis.ts";
@@ -31,7 +34,9 @@ interface Data {
 
 export interface Parts extends RulesReader, Submitter {
   readonly limits: ClientLimits;
-  readonly useLease: UseLease;
+  readonly useLease: LeaseUser;
+  /** Undefined if submissions use only HTTP. */
+  readonly openBatches: BatcherParts["openBatches"] | undefined;
   /** The innocent causes to rule out before a node is accused. */
   readonly inquiries: readonly Inquiry[];
 }
@@ -107,34 +112,48 @@ export function clientMethods(parts: Parts): LenientClient {
     return { ...parts, submitTimeoutMs: Math.min(submitTimeoutMs, timeoutMs) };
   }
 
-  async function offer({ namespace, data }: Data): Promise<Input> {
-    return { namespace, data, use: await parts.useLease(namespace, data) };
+  /** Data that was in a batch keeps its envelope, unless the node does not know that one. */
+  async function offer<T>({ namespace, data }: Data, send: (input: Input) => Promise<T>): Promise<T> {
+    const use = await parts.useLease(namespace, data);
+    try {
+      return await send({ namespace, data, use });
+    } catch (error) {
+      if (use?.signature !== SIGNED_IN_BATCH || !hasCode(error, ["invalid-transaction"])) throw error;
+      return send({ namespace, data, use: await parts.useLease.signAlone(namespace, data) });
+    }
+  }
+
+  const { openBatches } = parts;
+  const explain: BatcherParts["explain"] = (error, signal) => diagnose(error, parts.inquiries, clock, signal);
+  const batcher = openBatches && new Batcher({ ...parts, ...limits, openBatches, explain });
+
+  function submitBatched(input: Data, given: unknown): Promise<Submission> {
+    const alone = (): Promise<Submission> => submitData(() => input, given);
+    if (batcher === undefined) return alone();
+    const { signal, timeoutMs = finalityTimeoutMs } = given === undefined ? {} : optionsOf(given);
+    return batcher.submit(input.namespace, input.data, signal ? { signal, timeoutMs } : { timeoutMs }, alone);
   }
 
   /** The deadline includes `read`, because that may wait for a remote signer or a person. */
   function submitData(read: () => Data | Promise<Data>, given: unknown): Promise<Submission> {
     const options = optionsOf(given);
     return verified("finality of the submission", limited(options, finalityTimeoutMs), async (signal) =>
-      submit(submitter(options), await offer(await read()), signal),
+      offer(await read(), (input) => submit(submitter(options), input, signal)),
     );
   }
 
   return {
-    submit: async (namespace, data, options) => {
-      const input = dataOf(namespace, data);
-      return submitData(() => input, options);
-    },
+    submit: async (namespace, data, options) => submitBatched(dataOf(namespace, data), options),
     submitEthereum: async (signer, transaction, options) => {
       const [by, fields] = [Options.signer(signer, "signer"), Options.ethereumTransaction(transaction, "transaction")];
       return submitData(() => signEthereum(by, fields), options);
     },
-    submitSigned: async (transaction, options) => {
-      const input = readSigned(transaction, "transaction");
-      return submitData(() => input, options);
-    },
+    submitSigned: async (transaction, options) => submitBatched(readSigned(transaction, "transaction"), options),
     enqueue: async (namespace, data, given) => {
       const [input, options] = [dataOf(namespace, data), optionsOf(given)];
-      return verified("submission", options, async (signal) => enqueue(submitter(options), await offer(input), signal));
+      return verified("submission", options, (signal) =>
+        offer(input, (signed) => enqueue(submitter(options), signed, signal)),
+      );
     },
     waitForFinality: async (namespace, transaction, options) => {
       const [id, wanted] = [namespaceId(namespace, "namespace"), hash(transaction, "transaction hash")];

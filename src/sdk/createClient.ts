@@ -41,7 +41,11 @@ export async function createClient(given: ClientOptions): Promise<LenientClient>
   const openStream = options.openStream === null ? undefined : (options.openStream ?? globalStream());
   const openWaiter = createBlockWaiters({ endpoints, openStream, clock, pollMs: limits.pollMs });
   const useLease = createLeaseUser(options.leases ?? [], network.genesisHash, clock, options);
+  // A caller's own transport may add credentials or a proxy, which a WebSocket of ours would bypass.
+  const isPlain = options.fetch === undefined && options.openStream === undefined && (options.submitTo ?? 1) === 1;
+  const hasBatches = isPlain && typeof globalThis.WebSocket !== "undefined";
   return clientMethods({
+    openBatches: hasBatches ? (url) => new globalThis.WebSocket(url) : undefined,
     ...limits,
     transport,
     trust,

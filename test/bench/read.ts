@@ -88,6 +88,7 @@ const node: NodeLink = {
     };
   },
   submit: (transaction) => memory.submit(transaction),
+  submitBatch: () => Promise.reject(new Error("this benchmark only reads")),
   committee: (id) => memory.committee(id),
   restorePayload: () => Promise.resolve(undefined),
   recordProof: () => Promise.resolve(undefined),

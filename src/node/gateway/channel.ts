@@ -3,6 +3,8 @@ import type { Duplex } from "node:stream";
 import { structured } from "../../base/codec/structured.ts";
 import { FrameError, readFrames, writeFrame } from "../../base/runtime/frames.ts";
 import type { SubmitOutcome } from "../../protocol/api/submission.ts";
+import { OFFER_BYTES_MAX } from "../../protocol/api/submissionStream.ts";
+import * as Batch from "../../protocol/Batch.ts";
 import { LIMITS_MAX } from "../../protocol/ClusterConfig.ts";
 import type { Committee } from "../../protocol/Committee.ts";
 import type { CommitteeId, Height } from "../../protocol/scalars.ts";
@@ -114,6 +116,19 @@ export class NodeChannel implements GatewayHost {
     }
   }
 
+  async submitBatch(batch: Batch.Batch, sender: string): Promise<readonly SubmitOutcome[]> {
+    const bytes = creditOfBatch(batch);
+    if (this.#submittedBytes + bytes > CREDIT_BYTES) {
+      return batch.envelopes.map(() => ({ kind: "overloaded", retryAfterMs: RETRY_AFTER_MS }));
+    }
+    this.#submittedBytes += bytes;
+    try {
+      return await this.#ask({ type: "batch", batch, sender });
+    } finally {
+      this.#submittedBytes -= bytes;
+    }
+  }
+
   restorePayload(height: Height): Promise<FinalBlock | undefined> {
     return this.#askIfRoom({ type: "restore-payload", height });
   }
@@ -138,13 +153,22 @@ function creditOf({ envelope }: Transaction): number {
   return envelope.length + SUBMISSION_BYTES;
 }
 
+function creditOfBatch(batch: Batch.Batch): number {
+  return Batch.encodedLength(batch) + SUBMISSION_BYTES;
+}
+
 /** The node's end of the channel. It serves requests until the stream closes or the gateway exceeds a limit. */
 export function serveGateway(stream: Duplex, transactionBytesMax: number, host: GatewayHost): void {
   let submittedBytes = 0;
   let requests = 0;
-  readFrames(stream, transactionBytesMax + REQUEST_OVERHEAD_BYTES, (bytes) => {
+  readFrames(stream, Math.max(transactionBytesMax, OFFER_BYTES_MAX) + REQUEST_OVERHEAD_BYTES, (bytes) => {
     const { number, request } = decodeRequest(bytes, transactionBytesMax);
-    const credit = request.type === "submit" ? creditOf(request.transaction) : 0;
+    const credit =
+      request.type === "submit"
+        ? creditOf(request.transaction)
+        : request.type === "batch"
+          ? creditOfBatch(request.batch)
+          : 0;
     submittedBytes += credit;
     requests += credit === 0 ? 1 : 0;
     if (submittedBytes > CREDIT_BYTES || requests > REQUESTS_MAX) throw new FrameError("too many requests in flight");
@@ -181,6 +205,8 @@ function answer(host: GatewayHost, request: ChannelRequest): Promise<unknown> {
       return host.poll(request.from, request.evidence);
     case "submit":
       return host.submit(request.transaction, request.sender);
+    case "batch":
+      return host.submitBatch(request.batch, request.sender);
     case "committee":
       return host.committee(request.id);
     case "restore-payload":

@@ -1,5 +1,6 @@
 import { decodeAll, type Reader } from "../../base/codec/reader.ts";
 import { Writer } from "../../base/codec/writer.ts";
+import * as Batch from "../../protocol/Batch.ts";
 import { CommitteeId, Height, NamespaceId } from "../../protocol/scalars.ts";
 import type { Transaction } from "../../protocol/Transaction.ts";
 
@@ -9,6 +10,7 @@ export type ChannelRequest =
   | { readonly type: "settings" }
   | { readonly type: "poll"; readonly from: Height; readonly evidence: number }
   | { readonly type: "submit"; readonly transaction: Transaction; readonly sender: string }
+  | { readonly type: "batch"; readonly batch: Batch.Batch; readonly sender: string }
   | { readonly type: "committee"; readonly id: CommitteeId }
   | { readonly type: "restore-payload" | "record-proof"; readonly height: Height }
   | { readonly type: "metrics" }
@@ -27,6 +29,7 @@ const TYPES = [
   "not-listening",
   "failed",
   "record-proof",
+  "batch",
 ] as const satisfies readonly ChannelRequest["type"][];
 
 const TEXT_BYTES_MAX = 512;
@@ -40,13 +43,18 @@ export interface NumberedRequest {
 }
 
 export function encodeRequest({ number, request }: NumberedRequest): Uint8Array {
-  const writer = new Writer().u32(number).oneOf(TYPES, request.type);
+  const capacity = REQUEST_OVERHEAD_BYTES + (request.type === "batch" ? Batch.encodedLength(request.batch) : 0);
+  const writer = new Writer(capacity).u32(number).oneOf(TYPES, request.type);
   switch (request.type) {
     case "poll":
       writer.u64(request.from).u32(request.evidence);
       break;
     case "submit":
       writer.u64(request.transaction.namespace).bytes(request.transaction.envelope);
+      writer.text(request.sender, TEXT_BYTES_MAX);
+      break;
+    case "batch":
+      Batch.write(writer, request.batch);
       writer.text(request.sender, TEXT_BYTES_MAX);
       break;
     case "committee":
@@ -93,6 +101,8 @@ function read(reader: Reader, type: ChannelRequest["type"], transactionBytesMax:
       const transaction = { namespace, envelope: reader.bytes(transactionBytesMax) };
       return { type, transaction, sender: reader.text(TEXT_BYTES_MAX) };
     }
+    case "batch":
+      return { type, batch: Batch.read(reader), sender: reader.text(TEXT_BYTES_MAX) };
     case "committee":
       return { type, id: CommitteeId(reader.u64()) };
     case "restore-payload":

@@ -5,6 +5,7 @@ import type { Health, NodeStatus } from "../../protocol/api/health.ts";
 import type { SubmitOutcome } from "../../protocol/api/submission.ts";
 import type { UpgradeStatus } from "../../protocol/api/upgrades.ts";
 import type { Versions } from "../../protocol/api/upgradeViews.ts";
+import type { Batch } from "../../protocol/Batch.ts";
 import type * as Certificate from "../../protocol/Certificate.ts";
 import type { ClusterConfig } from "../../protocol/ClusterConfig.ts";
 import type * as Committee from "../../protocol/Committee.ts";
@@ -38,6 +39,8 @@ export interface NodeLink {
   poll(from: Height, evidence: number): Promise<NodeUpdate>;
   /** `sender` is the user's address. */
   submit(transaction: Transaction, sender: string): Promise<SubmitOutcome>;
+  /** Resolves to one outcome for each envelope. */
+  submitBatch(batch: Batch, sender: string): Promise<readonly SubmitOutcome[]>;
   committee(id: CommitteeId): Promise<Committee.Committee | undefined>;
   /** Fetches a missing or corrupt payload from other nodes. Resolves to the block with the payload's new location. */
   restorePayload(height: Height): Promise<FinalBlock | undefined>;

@@ -1,3 +1,4 @@
+import { HASH_BYTES } from "../../base/crypto/hash.ts";
 import { assert, expectPresent } from "../../base/runtime/assert.ts";
 import { keepNewest } from "../../base/runtime/keepNewest.ts";
 import type { GatewayQueries } from "../../protocol/api/gatewayQueries.ts";
@@ -12,6 +13,7 @@ import * as Transaction from "../../protocol/Transaction.ts";
 import { readPayload } from "../chain/payloadFiles.ts";
 import type { FinalBlock } from "../chain/records.ts";
 import { decodePayload, type Follower, type FollowerPorts } from "./follower.ts";
+import { Shield } from "./http/limits/shield.ts";
 import { participationOf } from "./participation.ts";
 
 /** The maximum number of transactions tracked as pending. */
@@ -23,6 +25,7 @@ export const EVIDENCE_PAGE_MAX = 1_000;
 export function createQueries(ports: FollowerPorts, follower: Follower): GatewayQueries {
   const { archive, payloads, node, limits } = ports;
   const pending = new Set<string>();
+  const shield = new Shield(ports.clock);
 
   async function submit(
     transaction: Transaction.Transaction,
@@ -30,9 +33,14 @@ export function createQueries(ports: FollowerPorts, follower: Follower): Gateway
     hash = Transaction.hash(transaction),
   ): Promise<SubmitOutcome> {
     if (archive.placeOf(transaction.namespace, hash) !== undefined) return { kind: "duplicate", hash };
+    const key = Transaction.keyOf(transaction.namespace, hash);
+    const shielded = Shield.senderOf(sender, [transaction.envelope]);
+    // A transaction that is already pending needs no room.
+    const refusal = pending.has(key) ? undefined : shield.refusal(shielded);
+    if (refusal !== undefined) return refusal;
     const outcome = await node.submit(transaction, sender);
-    if (outcome.kind === "accepted" || outcome.kind === "duplicate")
-      pending.add(Transaction.keyOf(transaction.namespace, hash));
+    shield.heard(shielded, [outcome]);
+    if (outcome.kind === "accepted" || outcome.kind === "duplicate") pending.add(key);
     keepNewest(pending, PENDING_MAX);
     return outcome;
   }
@@ -67,6 +75,26 @@ export function createQueries(ports: FollowerPorts, follower: Follower): Gateway
 
   return {
     submit,
+    batches: {
+      places: (namespace, leaves) =>
+        archive.placesOf(
+          new Array<{ namespace: typeof namespace }>(leaves.length / HASH_BYTES).fill({ namespace }),
+          leaves,
+        ),
+      submit: async (batch, keys, sender) => {
+        const outcomes = await node.submitBatch(batch, sender);
+        for (const [position, key] of keys.entries()) {
+          const kind = outcomes[position]?.kind;
+          if (kind === "accepted" || kind === "duplicate") pending.add(key);
+        }
+        keepNewest(pending, PENDING_MAX);
+        return outcomes;
+      },
+      watch: (listener) =>
+        follower.watch((change) => {
+          if (change.kind === "block" && change.contents !== undefined) listener(change.header.height, change.contents);
+        }),
+    },
     transaction: (...asked) => Promise.resolve(transaction(...asked)),
     status: () => Promise.resolve(follower.status()),
     health: () => Promise.resolve(follower.health()),

@@ -58,6 +58,7 @@ export function createNodeLink(
       };
     },
     submit: (transaction, sender) => core.submit(transaction, sender),
+    submitBatch: (batch, sender) => core.submitBatch(batch, sender),
     committee: (id) => core.committee(id),
     restorePayload: (height) => core.restorePayload(height),
     recordProof: (height) => core.recordProof(height),

@@ -1,4 +1,5 @@
 import type { Hash } from "../../base/crypto/hash.ts";
+import type { Batch } from "../Batch.ts";
 import type * as Committee from "../Committee.ts";
 import type * as Header from "../Header.ts";
 import type { FinalizedHeader } from "../lightclient/finalizedHeader.ts";
@@ -21,6 +22,19 @@ import type { SubmitOutcome, TransactionPlace } from "./submission.ts";
 import type { UpgradeStatus } from "./upgrades.ts";
 import type { Versions } from "./upgradeViews.ts";
 
+/** What the stream of batches needs. */
+export interface BatchQueries {
+  /** The transactions that are final, by their position in the packed hashes `leaves`. */
+  places(
+    namespace: NamespaceId,
+    leaves: Uint8Array,
+  ): ReadonlyMap<number, { readonly height: Height; readonly index: number }>;
+  /** Resolves to one outcome for each envelope. `keys` has their `Transaction.keyOf`. */
+  submit(batch: Batch, keys: readonly string[], sender: string): Promise<readonly SubmitOutcome[]>;
+  /** Calls `listener` with every final block, in order. Returns an unsubscribe function. */
+  watch(listener: (height: Height, contents: Payload.Contents) => void): () => void;
+}
+
 /**
  * The data source behind the HTTP API, which adds proofs, pagination, JSON and limits. All blocks are final.
  * `undefined` means that an item never existed, is not final yet, or was pruned below `NodeStatus.oldestHeight`. A
@@ -29,6 +43,8 @@ import type { Versions } from "./upgradeViews.ts";
 export interface GatewayQueries {
   /** Offers a transaction from the address `sender`. A caller that knows its `Transaction.hash` may pass it. */
   submit(transaction: Transaction, sender?: string, hash?: Hash): Promise<SubmitOutcome>;
+  /** Without these, the API refuses the stream of batches, and clients use the other routes. */
+  readonly batches?: BatchQueries;
   /** Looks up a transaction by its `Transaction.hash`. */
   transaction(namespace: NamespaceId, hash: Hash): Promise<TransactionPlace>;
   status(): Promise<NodeStatus>;

@@ -10,11 +10,14 @@ export const GROWTH_MS = 250;
 const GROWTH = 1.125;
 /** The limit is lifted once it has not held back any submission for this long. */
 export const CALM_MS = 5_000;
+/** Refusals share one error while its retry time is no further off than this. */
+const BUSY_REUSE_MS = 10;
 
 interface Congestion {
   readonly refusal: ProblemError;
   limit: number;
   growsAtMs: number;
+  busy?: BusyError;
 }
 
 /**
@@ -24,13 +27,15 @@ interface Congestion {
  */
 export class SubmissionWindow {
   readonly #clock: Clock;
+  readonly #grown: (limit: number) => number;
   /** In order of arrival. */
   readonly #waiting = new Set<() => void>();
   #inFlight = 0;
   #congestion: Congestion | undefined;
   #cancelGrowth: CancelTimer = () => undefined;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, grown = (limit: number): number => Math.floor(GROWTH * limit) + 1) {
+    this.#grown = grown;
     this.#clock = clock;
   }
 
@@ -48,11 +53,39 @@ export class SubmissionWindow {
     }
   }
 
+  /** How many submissions a batch may have now. A sender of batches uses this and the next three methods, not `run`. */
+  room(): number {
+    return this.#obstacle() === undefined ? (this.#congestion?.limit ?? Infinity) - this.#inFlight : 0;
+  }
+
+  /** Counts submissions that were sent or, if negative, answered. */
+  count(change: number): void {
+    this.#inFlight += change;
+  }
+
+  /** Called once the refused submissions are no longer counted. */
+  refusedBatch(refusal: ProblemError): void {
+    this.#refused(refusal, this.#inFlight);
+  }
+
+  /** The error for a submission that cannot wait for room. Undefined unless an endpoint was busy recently. */
+  busy(): BusyError | undefined {
+    const congestion = this.#congestion;
+    if (congestion === undefined) return undefined;
+    const waitMs = Math.ceil(congestion.growsAtMs - this.#clock.monotonicMs());
+    if (waitMs <= -CALM_MS) return undefined;
+    // Creating an error costs more than everything else that happens to a refused submission.
+    if (congestion.busy === undefined || Math.abs(congestion.busy.retryAfterMs - Math.max(1, waitMs)) > BUSY_REUSE_MS) {
+      congestion.busy = new BusyError(congestion.refusal, Math.max(1, waitMs));
+    }
+    return congestion.busy;
+  }
+
   /** A full queue has room again for each transaction that leaves it, but a rate limit does not. */
-  #refused(refusal: ProblemError): void {
+  #refused(refusal: ProblemError, others = this.#inFlight - 1): void {
     const nowMs = this.#clock.monotonicMs();
     const known = this.#congestion;
-    const limit = hasCode(refusal, ["overloaded"]) ? this.#inFlight - 1 : 0;
+    const limit = hasCode(refusal, ["overloaded"]) ? others : 0;
     const growsAtMs = nowMs + Math.min(refusal.retryAfterMs ?? BACKOFF_MS, BACKOFF_MS_MAX);
     this.#congestion =
       known === undefined || known.growsAtMs <= nowMs
@@ -67,7 +100,7 @@ export class SubmissionWindow {
     const congestion = this.#congestion;
     if (congestion === undefined || this.#inFlight < congestion.limit) return undefined;
     if (nowMs < congestion.growsAtMs) return congestion;
-    congestion.limit = Math.floor(GROWTH * congestion.limit) + 1;
+    congestion.limit = this.#grown(congestion.limit);
     congestion.growsAtMs = nowMs + GROWTH_MS;
     return this.#inFlight < congestion.limit ? undefined : congestion;
   }

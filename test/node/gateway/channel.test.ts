@@ -31,6 +31,7 @@ beforeEach(() => {
   const host: GatewayHost = {
     submit: () => new Promise((resolve) => answers.push(resolve)),
     metrics: () => Promise.reject(new Error("disk")),
+    submitBatch: never,
     settings: never,
     listening: never,
     notListening: never,

@@ -91,6 +91,10 @@ class ScriptedNode implements GatewayHost {
     return this.#node.queries.submit(transaction);
   }
 
+  submitBatch({ namespace, envelopes }: Parameters<NodeLink["submitBatch"]>[0]): ReturnType<NodeLink["submitBatch"]> {
+    return Promise.all(envelopes.map((envelope) => this.submit({ namespace, envelope })));
+  }
+
   committee(id: Parameters<NodeLink["committee"]>[0]): ReturnType<NodeLink["committee"]> {
     return this.#node.queries.committee(id);
   }

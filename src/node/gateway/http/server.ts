@@ -3,18 +3,19 @@ import { Registry } from "@prometheus-io/client";
 import type { FastifyInstance } from "fastify";
 
 import { allowCrossOrigin } from "../../../base/http/crossOrigin.ts";
+import { PIECES_MAX } from "../../../base/http/httpParsing.ts";
 import type { Page } from "../../../base/http/page.ts";
 import { createServer } from "../../../base/http/server.ts";
 import { assert } from "../../../base/runtime/assert.ts";
 import type { Clock } from "../../../base/runtime/clock.ts";
 import type { Logger } from "../../../base/runtime/logger.ts";
 import type { GatewayQueries } from "../../../protocol/api/gatewayQueries.ts";
+import { OFFER_BYTES_MAX } from "../../../protocol/api/submissionStream.ts";
 import * as ClusterConfig from "../../../protocol/ClusterConfig.ts";
 import { addFailures, asProblem, refuseSocket, sendProblem, URL_PART_LENGTH_MAX } from "./errors/failures.ts";
 import { bodyLimit } from "./limits/bodyLimit.ts";
 import { ClientLimits } from "./limits/clientLimits.ts";
 import { defaultApiOptions, type ApiOptions } from "./limits/options.ts";
-import { SUBSCRIBER_BYTES_MAX } from "./limits/subscribers.ts";
 import { bindRoutes } from "./routes/endpoint.ts";
 import { createHandlers, type PublicNetwork } from "./routes/handlers.ts";
 import { l1Ring } from "./routes/l1Ring.ts";
@@ -25,6 +26,7 @@ import { addPage } from "./routes/page.ts";
 import { addQuestions } from "./routes/questions.ts";
 import { acceptBodies, addEndpoint } from "./routes/register.ts";
 import { addStream } from "./routes/stream.ts";
+import { addSubmissionStream } from "./routes/submissionStream.ts";
 import { Waiters } from "./routes/waiters.ts";
 
 export interface ApiDependencies {
@@ -68,7 +70,8 @@ export async function createApi(dependencies: ApiDependencies): Promise<Api> {
   addFailures(app, logger);
   allowCrossOrigin(app);
   measureRequests(app, metrics);
-  await app.register(fastifyWebsocket, { options: { maxPayload: SUBSCRIBER_BYTES_MAX } });
+  const socketLimits = { maxPayload: OFFER_BYTES_MAX, maxFragments: PIECES_MAX };
+  await app.register(fastifyWebsocket, { options: socketLimits });
   await limits.guard(app);
   acceptBodies(app);
 
@@ -82,6 +85,7 @@ export async function createApi(dependencies: ApiDependencies): Promise<Api> {
   );
   for (const endpoint of Object.values(endpoints)) addEndpoint(app, limits, endpoint);
   addStream(app, limits, { queries, clock, metrics, logger });
+  addSubmissionStream(app, limits, { queries, clock, metrics, logger });
   addQuestions(app, limits, { queries, clock, blockLimits: ClusterConfig.LIMITS_MAX });
   addOperations(app, { queries, clock, registry, nodeMetrics, runbook });
   addNetworkFile(app, network);

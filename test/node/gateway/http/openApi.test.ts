@@ -26,7 +26,9 @@ it("describes every route, with its parameters and no empty schemas", () => {
   const operations = Object.values(paths ?? {}).flatMap((path) =>
     Object.values(path).map(({ operationId }) => operationId),
   );
-  expect(operations.sort()).toEqual([...Object.keys(routes), "stream", ...OTHER_ROUTES.map(({ name }) => name)].sort());
+  expect(operations.sort()).toEqual(
+    [...Object.keys(routes), "stream", "submissions", ...OTHER_ROUTES.map(({ name }) => name)].sort(),
+  );
   expect(JSON.stringify(paths)).not.toContain('"schema":{}');
 });
 

@@ -8,14 +8,14 @@ import type { Clock } from "../../../../base/runtime/clock.ts";
 import { codeOf } from "../../../../base/runtime/errors.ts";
 import type { Logger } from "../../../../base/runtime/logger.ts";
 import { problemKinds } from "../../../../protocol/api/problemKinds.ts";
-import { ProblemError, toProblem } from "./problem.ts";
+import { ProblemError, RETRY_AFTER_MS, toProblem } from "./problem.ts";
 
 /** The longest segment of a path, and the most of a path that an error quotes. */
 export const URL_PART_LENGTH_MAX = 80;
 /** How long a client has to read the reason why its connection is closed. */
 const LINGER_MS = 1_000;
 
-/** The errors of Fastify and Node that are the client's fault, by code. */
+/** The errors of Fastify and Node that are not faults of the node, by code. */
 const KNOWN: Readonly<Record<string, ConstructorParameters<typeof ProblemError>>> = {
   FST_ERR_CTP_INVALID_MEDIA_TYPE: [
     "unsupported-media-type",
@@ -27,6 +27,8 @@ const KNOWN: Readonly<Record<string, ConstructorParameters<typeof ProblemError>>
   FST_ERR_CTP_BODY_TOO_LARGE: ["request-too-large", "the body exceeds this route's size limit"],
   FST_ERR_BAD_URL: ["malformed-request", "the URL is invalid"],
   FST_ERR_MAX_PARAM_LENGTH: ["uri-too-long", "a URL path segment is too long"],
+  // The gateway may be the slow one, so this must be a problem that every SDK retries.
+  ERR_HTTP_REQUEST_TIMEOUT: ["not-ready", "the request did not arrive in time; send it again", {}, RETRY_AFTER_MS],
   HPE_HEADER_OVERFLOW: ["headers-too-large", "the request headers are too large"],
 };
 
@@ -62,7 +64,7 @@ export function sendProblem(reply: FastifyReply, error: ProblemError): void {
   void sendProblemDetails(reply, toProblem(error), error.retryAfterMs);
 }
 
-/** Responds to a request that is not valid HTTP, and closes the connection. */
+/** Responds to a request that is not valid HTTP or did not arrive in time, and closes the connection. */
 export function refuseSocket(error: Error, socket: Socket, clock: Clock): void {
   const code = codeOf(error) ?? "";
   if (!socket.writable || code === "ECONNRESET") {

@@ -78,6 +78,16 @@ export class ClientLimits {
     });
   }
 
+  /** API-15: calls `start` in the address's turn, for a message that is not an HTTP request. Throws like `Turns.take`. */
+  takeTurn(address: string, bytes: number, start: () => void): void {
+    this.#turns.take(address, bytes, start);
+  }
+
+  /** API-9: queues work that reads a payload. Throws `ProblemError` if the queue is full. */
+  readPayload<T>(address: string, read: () => Promise<T>): Promise<T> {
+    return this.#payloadQueue.take(address, read);
+  }
+
   callerOf({ request, raw }: FastifyReply): Caller {
     const address = addressGroup(request.ip);
     return {

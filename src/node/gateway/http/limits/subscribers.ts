@@ -52,6 +52,11 @@ export class Subscribers {
   /** Returns a function that frees the place, or undefined if the last one was taken during the handshake. */
   add(address: string, socket: Duplex, evict: () => void): (() => void) | undefined {
     this.#limitInput(socket);
+    return this.addSubmitter(address, socket, evict);
+  }
+
+  /** Like `add`, for a stream of batches, which limits its own input. */
+  addSubmitter(address: string, socket: Duplex, evict: () => void): (() => void) | undefined {
     const leave = this.#places.take(address, 1, evict);
     if (leave !== undefined) this.#sockets.add(socket);
     return leave;

@@ -9,6 +9,10 @@ export interface ApiMetrics {
   answered(route: string, status: number, seconds: number): void;
   subscribed(change: 1 | -1): void;
   streamed(): void;
+  /** A batch with this many transactions has arrived. */
+  offered(transactions: number): void;
+  /** This many transactions of batches were answered with a problem. */
+  unproven(transactions: number): void;
 }
 
 export function createApiMetrics(registry: Registry): ApiMetrics {
@@ -36,7 +40,29 @@ export function createApiMetrics(registry: Registry): ApiMetrics {
     help: "Blocks sent to subscribers.",
     registers,
   });
+  const batches = new Counter({
+    name: "crema_api_batches_total",
+    help: "Batches received on the submission stream.",
+    registers,
+  });
+  const offered = new Counter({
+    name: "crema_api_batch_transactions_total",
+    help: "Transactions received in batches.",
+    registers,
+  });
+  const unproven = new Counter({
+    name: "crema_api_batch_problems_total",
+    help: "Transactions of batches that were answered with a problem instead of a proof.",
+    registers,
+  });
   return {
+    offered: (transactions) => {
+      batches.inc();
+      offered.inc(transactions);
+    },
+    unproven: (transactions) => {
+      unproven.inc(transactions);
+    },
     answered: (route, status, duration) => {
       requests.inc({ route, status: String(status) });
       seconds.observe({ route }, duration);

@@ -1,6 +1,7 @@
 import * as z from "zod";
 
 import { PROBLEM_MEDIA_TYPE } from "../../../../base/http/problemDetails.ts";
+import { SUBMISSIONS_PATH } from "../../../../protocol/api/submissionStream.ts";
 import * as UpgradeViews from "../../../../protocol/api/upgradeViews.ts";
 import * as Views from "../../../../protocol/api/views.ts";
 import * as Wire from "../../../../protocol/api/wire.ts";
@@ -30,6 +31,7 @@ export function openApiDocument(version: string): Json {
     paths[path] = { ...paths[path], [route.method.toLowerCase()]: operation(name, route) };
   }
   paths[STREAM_PATH] = { get: streamOperation() };
+  paths[SUBMISSIONS_PATH] = { get: submissionsOperation() };
   for (const route of OTHER_ROUTES) paths[route.path] = { [route.method]: otherOperation(route) };
   return {
     openapi: "3.1.0",
@@ -71,6 +73,20 @@ function streamOperation(): Json {
     responses: {
       "101": { description: "Switching protocols" },
       "200": { description: "One message", content: content(jsonSchema(Views.streamed), false) },
+      default: problemResponse(),
+    },
+  };
+}
+
+function submissionsOperation(): Json {
+  return {
+    operationId: "submissions",
+    summary:
+      "WebSocket: takes batches of transactions and proves them block by block, in binary (docs/spec/stream.md).",
+    parameters: [],
+    responses: {
+      "101": { description: "Switching protocols" },
+      "200": { description: "One message", content: { [OCTETS]: { schema: { type: "string", format: "binary" } } } },
       default: problemResponse(),
     },
   };

@@ -34,7 +34,7 @@ export const CLOSE_INTERNAL = 4500;
 export interface StreamContext {
   readonly queries: GatewayQueries;
   readonly clock: Clock;
-  readonly metrics: ApiMetrics;
+  readonly metrics: Pick<ApiMetrics, "answered" | "subscribed" | "streamed">;
   readonly sendTimeoutMs: number;
 }
 

@@ -55,40 +55,36 @@ export function submitHandlers(
 
 /** An envelope above the limit in force cannot be in a block. */
 function checkLength(bytes: number, maximum: number): void {
-  if (bytes <= maximum) return;
-  throw new ProblemError(
-    "transaction-too-large",
-    `the transaction is ${String(bytes)} bytes including its envelope; the limit is ${String(maximum)}`,
-    {
-      bytes,
-      maximum,
-    },
-  );
+  if (bytes > maximum) throw refusalOf({ kind: "too-large", bytes, maximum });
 }
 
 function refuseUnlessAccepted(outcome: SubmitOutcome): void {
+  if (outcome.kind !== "accepted") throw refusalOf(outcome);
+}
+
+export function refusalOf(outcome: Exclude<SubmitOutcome, { kind: "accepted" }>): ProblemError {
   switch (outcome.kind) {
-    case "accepted":
-      return;
     case "duplicate":
-      throw new ProblemError("duplicate-transaction", "this node already has an identical transaction", {
+      return new ProblemError("duplicate-transaction", "this node already has an identical transaction", {
         hash: outcome.hash,
       });
-    case "too-large":
-      checkLength(outcome.bytes, outcome.maximum);
-      return;
+    case "too-large": {
+      const { bytes, maximum } = outcome;
+      const detail = `the transaction is ${String(bytes)} bytes including its envelope; the limit is ${String(maximum)}`;
+      return new ProblemError("transaction-too-large", detail, { bytes, maximum });
+    }
     case "invalid":
-      throw new ProblemError("invalid-transaction", outcome.reason);
+      return new ProblemError("invalid-transaction", outcome.reason);
     case "overloaded":
-      throw new ProblemError(
+      return new ProblemError(
         "overloaded",
         "retry shortly, or lease more bandwidth if this keeps happening",
         {},
         outcome.retryAfterMs,
       );
     case "not-ready":
-      throw new ProblemError("not-ready", outcome.reason, {}, outcome.retryAfterMs);
+      return new ProblemError("not-ready", outcome.reason, {}, outcome.retryAfterMs);
     default:
-      unreachable(outcome, "submit outcome");
+      return unreachable(outcome, "submit outcome");
   }
 }

@@ -1,0 +1,83 @@
+import type { NamespaceId } from "../../protocol/scalars.ts";
+import type { CallOptions } from "../deadline.ts";
+import { TimeoutError } from "../errors.ts";
+import type { Submission } from "../transactions/submit.ts";
+import type { Sealed } from "./connection.ts";
+
+/** One call of `submit`. Times are on the monotonic clock. */
+export interface Call {
+  readonly namespace: NamespaceId;
+  readonly data: Uint8Array;
+  readonly options: CallOptions & { readonly timeoutMs: number };
+  readonly startedAtMs: number;
+  readonly resolve: (submission: Submission) => void;
+  readonly reject: (error: unknown) => void;
+  sealed: Sealed | undefined;
+  sentAtMs: number;
+  /** Whether a node may have accepted it, so that it must not be signed again or reported as refused. */
+  mayBeHeld: boolean;
+  /** How many connections have ended without answering it. */
+  losses: number;
+  /** Set once HTTP requests work on it. */
+  requests: AbortController | undefined;
+}
+
+/** The calls that have not settled. They share one listener for each signal, and their owner's timer. */
+export class Calls {
+  readonly #open = new Set<Call>();
+  readonly #signals = new Map<AbortSignal, { readonly calls: Set<Call>; readonly abort: () => void }>();
+
+  get size(): number {
+    return this.#open.size;
+  }
+
+  has(call: Call): boolean {
+    return this.#open.has(call);
+  }
+
+  add(call: Call): void {
+    this.#open.add(call);
+    const { signal } = call.options;
+    if (signal === undefined) return;
+    const known = this.#signals.get(signal);
+    if (known !== undefined) {
+      known.calls.add(call);
+      return;
+    }
+    const calls = new Set([call]);
+    const abort = (): void => {
+      for (const each of calls) this.reject(each, signal.reason);
+    };
+    this.#signals.set(signal, { calls, abort });
+    signal.addEventListener("abort", abort);
+  }
+
+  resolve(call: Call, submission: Submission): void {
+    if (this.#remove(call)) call.resolve(submission);
+  }
+
+  reject(call: Call, error: unknown): void {
+    if (this.#remove(call)) call.reject(error);
+  }
+
+  expire(nowMs: number): void {
+    for (const call of this.#open) {
+      const { timeoutMs } = call.options;
+      if (nowMs - call.startedAtMs >= timeoutMs)
+        this.reject(call, new TimeoutError("finality of the submission", timeoutMs));
+    }
+  }
+
+  #remove(call: Call): boolean {
+    if (!this.#open.delete(call)) return false;
+    call.requests?.abort();
+    const { signal } = call.options;
+    const shared = signal && this.#signals.get(signal);
+    shared?.calls.delete(call);
+    if (signal !== undefined && shared?.calls.size === 0) {
+      signal.removeEventListener("abort", shared.abort);
+      this.#signals.delete(signal);
+    }
+    return true;
+  }
+}
