@@ -3,6 +3,7 @@
 name: mainnet # part of the genesis hash, so letter case counts
 l1ChainId: 1 # Ethereum
 genesisTimeMs: null # enter the time of the deployment: date +%s000
+protocolVersion: 2 # pays validators for their work; remove this line if nodes of release 0.1.0 must take part
 
 epochLength: 1000 # blocks; the committee can change only at the end of an epoch
 deltaMs: 500 # maximum message delay while the network is healthy

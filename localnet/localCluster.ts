@@ -19,15 +19,18 @@ const SHIPPED = fileURLToPath(new URL("../deploy/cluster.yaml", import.meta.url)
 
 /**
  * The cluster config of a network on one machine, whose L1 has a block every second. Only the identity and the timing are
- * local. The rest is what we ship for mainnet, so that a rollup meets every limit in its own tests.
+ * local. The rest is what we ship for mainnet, so that a rollup meets every limit in its own tests. The network starts at
+ * version 1 of the protocol, so that programs of the first release can join it.
  */
 export function localClusterConfig(
   genesisTimeMs: number,
   epochLength: number,
   changes: Partial<ClusterConfig.ClusterConfig> = {},
 ): ClusterConfig.ClusterConfig {
+  const shipped = z.looseObject({}).parse(readYamlFile(SHIPPED));
+  delete shipped["protocolVersion"];
   return ClusterConfig.parse({
-    ...z.looseObject({}).parse(readYamlFile(SHIPPED)),
+    ...shipped,
     name: CLUSTER_NAME,
     l1ChainId: L1_CHAIN_ID,
     genesisTimeMs,

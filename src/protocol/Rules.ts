@@ -20,6 +20,9 @@ export const ADDED_LEASES_MAX = 4;
 export const EXTENSION_BYTES_MAX = 256;
 /** The longest timeout that an upgrade can set. With a longer one, a slip of the pen could halt the chain for good. */
 export const TIMEOUT_MS_MAX = 600_000;
+/** The same goes for timeouts that stay below the network's delay, so they must be able to grow, and to reach a second. */
+const TIMEOUT_MS_MIN = 1_000;
+const GROWTH_PERCENT_MIN = 110;
 const ADDRESS_BYTES = 20;
 
 /** The cluster config's numbers that can change, in the order of their encoding. */
@@ -173,6 +176,11 @@ export function problems(rules: Rules, inForce: Rules, config: ClusterConfig.Clu
     [rules.version >= inForce.version, `version must not fall below ${String(inForce.version)}`],
     [rules.notBeforeMs < rules.expiresMs, "expiresMs must be after notBeforeMs"],
     [rules.timeoutMaxMs <= TIMEOUT_MS_MAX, `timeoutMaxMs must not exceed ${String(TIMEOUT_MS_MAX)}`],
+    [rules.timeoutMaxMs >= TIMEOUT_MS_MIN, `timeoutMaxMs must be at least ${String(TIMEOUT_MS_MIN)}`],
+    [
+      rules.timeoutGrowthPercent >= GROWTH_PERCENT_MIN,
+      `timeoutGrowthPercent must be at least ${String(GROWTH_PERCENT_MIN)}`,
+    ],
     [rules.version > RECORD_VERSION || rules.extension.length === 0, "version 2 has no further settings"],
     ...ClusterConfig.LIMIT_NAMES.map((name) => {
       const least = inForce.limits[name];

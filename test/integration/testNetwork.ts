@@ -15,7 +15,7 @@ export interface TestNetwork extends LocalNetwork {
   close(): Promise<void>;
 }
 
-/** Starts L1, four validators and a relayer as separate processes, with short epochs. */
+/** Starts L1, four validators and a relayer as separate processes, with short epochs and the version that we ship for mainnet. */
 export async function startTestNetwork({
   processes = createProcesses(),
   ...changes
@@ -36,6 +36,7 @@ export async function startTestNetwork({
       signal: control.signal,
       progress: { step: () => undefined, event: () => undefined, note: () => undefined },
       ...changes,
+      clusterChanges: { protocolVersion: 2, ...changes.clusterChanges },
     });
     return { ...network, processes, close };
   } catch (error) {

@@ -34,10 +34,11 @@ const LEASED = NamespaceId(4242n);
 const SEED = new Uint8Array(32).fill(7);
 
 describe("the local network", () => {
-  it("differs from the shipped cluster config only in its identity and timing", () => {
+  it("differs from the shipped cluster config only in its identity, its timing and its first version", () => {
     const local = localClusterConfig(config.genesisTimeMs, EPOCH_BLOCKS);
     const { name, l1ChainId, epochLength, deltaMs, maxAnchorLag } = config;
-    expect({ ...local, name, l1ChainId, epochLength, deltaMs, maxAnchorLag }).toEqual(config);
+    expect({ ...local, name, l1ChainId, epochLength, deltaMs, maxAnchorLag, protocolVersion: 2 }).toEqual(config);
+    expect(local.protocolVersion).toBeUndefined();
   });
 
   it("sells leases on mainnet's terms", () => {

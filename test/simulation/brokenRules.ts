@@ -12,6 +12,8 @@ export interface BrokenRule {
   readonly edits: readonly Edit[];
   /** Disables the honest machines' signing records, which would refuse the broken core's votes. */
   readonly isRecordless?: true;
+  /** How long the faults last, if an ordinary run is over before the rule matters. */
+  readonly faultsMs?: number;
 }
 
 const edit = (file: string, text: string, replacement: string): Edit => ({ file, text, replacement });
@@ -23,6 +25,7 @@ const TIMER = "src/protocol/consensus/rules/onTimer.ts";
 const CERTIFICATES = "src/protocol/consensus/certificates.ts";
 const MAY_VOTE = "src/node/core/mayVote.ts";
 const STANDING = "src/protocol/upgrades/standing.ts";
+const SEVERAL_EPOCHS_MS = 30_000;
 const QUORUM = "return (2n * total) / 3n + 1n;";
 
 /**
@@ -176,6 +179,7 @@ export const BROKEN_RULES: Readonly<Record<string, BrokenRule>> = {
   },
   "UPGRADE-5": {
     why: "a handover is certified whatever its record says",
+    faultsMs: SEVERAL_EPOCHS_MS,
     edits: [edit("src/node/engine/indexer.ts", "answer(isRecorded && given", "answer(given")],
   },
   "UPGRADE-6": {
@@ -186,10 +190,12 @@ export const BROKEN_RULES: Readonly<Record<string, BrokenRule>> = {
   },
   "UPGRADE-8": {
     why: "a node that restarts does not believe the last record",
+    faultsMs: SEVERAL_EPOCHS_MS,
     edits: [edit(STANDING, "if (height === GENESIS_HEIGHT || height >= later.height) return false;", "return false;")],
   },
   "UPGRADE-12": {
     why: "a node votes under rules that it cannot run",
+    faultsMs: SEVERAL_EPOCHS_MS,
     edits: [edit("src/node/rules/ruleKeeper.ts", " && this.current.rules.version <= this.#ports.versionMax", "")],
   },
   "ATTEND-1": {

@@ -70,8 +70,9 @@ export async function firstNotice(name: string, first: bigint, count: bigint): P
   const rule = BROKEN_RULES[name];
   const run = rule === undefined ? runScenario : (await scenarioWithout(name)).runScenario;
   const sabotage = rule?.isRecordless === true ? recordless : SURROUNDINGS[name];
+  const options = { ...(sabotage && { sabotage }), ...(rule?.faultsMs !== undefined && { faultsMs: rule.faultsMs }) };
   for (let seed = first; seed < first + count; seed++) {
-    const { violations, isStalled } = await run(seed, sabotage === undefined ? {} : { sabotage });
+    const { violations, isStalled } = await run(seed, options);
     const [violation] = violations;
     if (violation !== undefined) return { sabotage: name, seed: Number(seed), ...violation };
     if (isStalled) return { sabotage: name, seed: Number(seed), property: "liveness", detail: "stalled" };

@@ -56,6 +56,8 @@ describe("rules", () => {
     ["version must not fall below 3", { version: 2 }],
     ["expiresMs must be after", { expiresMs: NOT_BEFORE_MS }],
     ["timeoutMaxMs must not exceed", { timeoutMaxMs: Rules.TIMEOUT_MS_MAX + 1 }],
+    ["timeoutMaxMs must be at least 1000", { deltaMs: 2, emptyBlockDelayMs: 1, timeoutMaxMs: 999 }],
+    ["timeoutGrowthPercent must be at least 110", { timeoutGrowthPercent: 109 }],
     ["emptyBlockDelayMs must be shorter", { emptyBlockDelayMs: config.deltaMs }],
     ["voteWindow: ", { voteWindow: 0 }],
     ["limits.transactionBytesMax must not fall below 16384", limits({})],
