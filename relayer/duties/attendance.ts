@@ -14,7 +14,7 @@ import { ancestorOf } from "../nodes/nodes.ts";
 import { standalone, type Draft } from "./drafts.ts";
 import type { Duty, Sources, State } from "./duty.ts";
 import { committeeArguments, encodeCall } from "./encode.ts";
-import type { LeaseContracts } from "./leaseContracts.ts";
+import { unlessUnreadable, type LeaseContracts } from "./leaseContracts.ts";
 
 /** Totals that nobody has proven for this long are skipped. They would be replaced before they could affect pay or a seat. */
 const BACKLOG_SECONDS = 8n * DAY_SECONDS;
@@ -28,7 +28,9 @@ export function createTotals(leases: LeaseContracts): Duty {
   return resting("totals", async (state, sources) => {
     if (!sources.policy.pay || state.final.length === 0) return [];
     const contracts = await leases.all(state, sources);
-    const found = await Promise.all(contracts.map(({ address }) => sources.attendance.attendanceOf(address)));
+    const found = await Promise.all(
+      contracts.map((each) => unlessUnreadable(each, sources, sources.attendance.attendanceOf(each.address))),
+    );
     const drafts: Draft[] = [];
     for (const address of new Set(found.filter((each) => each !== undefined))) {
       const proven = await sources.attendance.proven(address);

@@ -2,7 +2,7 @@ import { DAY_SECONDS, secondsToDay } from "../l1/reader.ts";
 import { standalone, type Draft } from "./drafts.ts";
 import type { Duty, Sources } from "./duty.ts";
 import { committeeArguments, encodeCall } from "./encode.ts";
-import type { LeaseContracts } from "./leaseContracts.ts";
+import { unlessUnreadable, type LeaseContracts } from "./leaseContracts.ts";
 
 /** HOUSE-2: creates the next committee when the contract allows it: daily, and immediately after a slash or a freeze. */
 export const rotate: Duty = async ({ newestCommittee }, { policy, contracts, preflight }) => {
@@ -31,14 +31,9 @@ export function createPay(leases: LeaseContracts): Duty {
     const committee = stake.committee(state.newestCommittee);
     if (!policy.pay || committee === undefined) return [];
     const drafts: Draft[] = [];
-    for (const { number, address } of await leases.all(state, sources)) {
-      // The rules may name a wrong address, which must not hold up the other contracts.
-      const isDue = await isPayDue(address, time, sources).catch((error: unknown) => {
-        if (number === 0) throw error;
-        sources.logger.warn("cannot read a Leases contract that the rules name", { number, address, error });
-        return false;
-      });
-      if (!isDue) continue;
+    for (const contract of await leases.all(state, sources)) {
+      const { address } = contract;
+      if ((await unlessUnreadable(contract, sources, isPayDue(address, time, sources))) !== true) continue;
       const data = encodeCall("Leases", "pay", committeeArguments(committee));
       if ((await preflight(address, data)).kind === "refused") continue;
       // A day's totals can arrive after the older days were paid, and then the same call is needed again.

@@ -4,6 +4,7 @@ import type { Hash } from "../../src/base/crypto/hash.ts";
 import { leasesAt, lightClientAt, outagesAt, stakeTableAt, type L1LightClient } from "../../src/l1/contracts.ts";
 import type { AddressBook } from "../../src/l1/deployment/addressBook.ts";
 import { readKeyFiles, type KeyFile } from "../../src/l1/lightClient/installation.ts";
+import { unlessReleased } from "../../src/l1/rpc/newerGetter.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import type { Standing } from "../../src/protocol/lightclient/adoption.ts";
 import { LATEST_POSITION } from "../../src/protocol/lightclient/checkpoint.ts";
@@ -164,8 +165,10 @@ export function createL1Reader(
       const lastDay = secondsToDay(time) - 1n;
       const paidUpTo = await leases.paidUpTo();
       const days = Array.from({ length: PAID_DAYS }, (_, back) => lastDay - BigInt(back));
-      const leased = await Promise.all(days.filter((day) => day > paidUpTo).map((day) => leases.leased(day)));
-      return leased.some((bytesPerSecond) => bytesPerSecond > 0n);
+      // LEASE-12: a day of downtime earns nothing, and its lessees need no `pay` to get their refund.
+      const hasEarnings = async (day: bigint): Promise<boolean> =>
+        (await leases.leased(day)) > 0n && (await unlessReleased(lightClient.wasDown(day))) !== true;
+      return (await Promise.all(days.filter((day) => day > paidUpTo).map(hasEarnings))).includes(true);
     },
   };
 }

@@ -4,7 +4,7 @@ import { join } from "node:path";
 
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 
-import { readRelayerConfig } from "../../relayer/config.ts";
+import { readRelayerConfig, warningsAbout } from "../../relayer/config.ts";
 import { temporaryFolder, type TemporaryFolder } from "../support/temporaryFolder.ts";
 
 const REQUIRED = {
@@ -19,6 +19,18 @@ describe("configuration", () => {
   beforeEach(() => (folder = temporaryFolder()));
   afterEach(() => {
     folder.remove();
+  });
+
+  it("OUTAGE-1: warns if checkpoints would be more than six hours apart", () => {
+    const warningsAt = (seconds: number) =>
+      warningsAbout(
+        readRelayerConfig({
+          flags: {},
+          env: { ...REQUIRED, CREMA_POST_EVERY_SECONDS: String(seconds), CREMA_POST_DEADLINE_SECONDS: "30000" },
+        }),
+      );
+    expect(warningsAt(6 * 3_600)).toEqual([]);
+    expect(warningsAt(6 * 3_600 + 1).join()).toContain("can count as an outage");
   });
 
   it("flags override the environment, then the file, then the defaults", () => {

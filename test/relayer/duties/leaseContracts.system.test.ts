@@ -10,6 +10,7 @@ import * as Genesis from "../../../src/protocol/Genesis.ts";
 import * as HandoverRecord from "../../../src/protocol/HandoverRecord.ts";
 import { CommitteeId, Epoch, Height } from "../../../src/protocol/scalars.ts";
 import * as Upgrade from "../../../src/protocol/Upgrade.ts";
+import * as RecordProof from "../../../src/protocol/upgrades/recordProof.ts";
 import { startCluster } from "../../sdk/cluster.ts";
 import { bls, config, domain } from "../../support/chain.ts";
 import { nextRules } from "../../support/upgradeStatus.ts";
@@ -17,7 +18,7 @@ import { nextRules } from "../../support/upgradeStatus.ts";
 const ORIGINAL = `0x${"11".repeat(20)}`;
 const ADDED = { number: 1, address: `0x${"22".repeat(20)}`, deployedAtBlock: 5 } as const;
 
-it("HOUSE-13: the relayer takes further Leases contracts only from rules that five sixths have signed", async () => {
+it("HOUSE-13: the relayer pays from the contracts that five sixths have named, and for a while after they are dropped", async () => {
   const cluster = await startCluster(1);
   onTestFinished(() => cluster.close());
   const { chain } = cluster.node;
@@ -30,7 +31,7 @@ it("HOUSE-13: the relayer takes further Leases contracts only from rules that fi
     stake: { committee: (id: bigint) => chain.committeeOf(id).committee },
     logger: { warn: (message: string, fields: object) => expect.unreachable(`${message} ${JSON.stringify(fields)}`) },
   } as unknown as Sources;
-  const contracts = new LeaseContracts();
+  const [contracts, impatient] = [new LeaseContracts(), new LeaseContracts(1n)];
   const rules = nextRules({ notBeforeMs: 0, leases: { original: true, added: [ADDED] } });
 
   async function afterHandover(height: bigint, signers: number): Promise<readonly string[]> {
@@ -57,4 +58,22 @@ it("HOUSE-13: the relayer takes further Leases contracts only from rules that fi
   expect(await nodes.cluster(ZERO_HASH)).toBeUndefined();
   const changes = await nodes.nextChanges({ committee: CommitteeId(1n), height: Height(0n) }, Epoch(0n));
   expect(changes).toMatchObject([{ header: { committee: 2n, nextCommittee: 3n } }]);
+
+  const adopted = expectPresent(await nodes.namespaceIn(header, HandoverRecord.NAMESPACE), "the record");
+  const { namespace: row, transactions } = RecordProof.prove(adopted.proof, adopted.envelopes);
+  const adoption = expectPresent(transactions[0], "the adoption");
+  const opened = HandoverRecord.open(adoption.envelope);
+  if (row.kind !== "present" || opened?.kind !== "adoption") throw new Error("there is no adoption");
+  const origin = { height: header.height, certified: opened.certified, row, path: adoption.path };
+  const dropping = { rules: nextRules({ number: 2 }), since: Height(50n), pending: undefined, origin };
+  const { envelope } = HandoverRecord.transaction({ kind: "record", ...dropping });
+  for (const height of [50n, 60n]) {
+    while (chain.tip.header.height < height - 1n) chain.append([], false);
+    chain.append([{ namespace: HandoverRecord.NAMESPACE, envelopes: [envelope] }]);
+    if (height === 50n) await impatient.all({ final: await nodes.newest() } as State, sources);
+  }
+  const state = { final: await nodes.newest() } as State;
+  const [running, restarted] = [contracts, new LeaseContracts()];
+  for (const each of [running, restarted]) expect(await each.all(state, sources)).toHaveLength(2);
+  for (const each of [impatient, new LeaseContracts(1n)]) expect(await each.all(state, sources)).toHaveLength(1);
 });

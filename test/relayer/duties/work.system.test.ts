@@ -1,9 +1,10 @@
 import { getBytes } from "ethers";
-import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 
 import { createPorts } from "../../../relayer/assemble.ts";
 import { readRelayerConfig } from "../../../relayer/config.ts";
 import { createRemoteDuties } from "../../../relayer/duties/all.ts";
+import { LeaseContracts } from "../../../relayer/duties/leaseContracts.ts";
 import { LOOK_SECONDS_MAX, WATCHED_SECONDS } from "../../../relayer/duties/stall.ts";
 import { askForProofs } from "../../../relayer/l1/askForProofs.ts";
 import { createL1Reader } from "../../../relayer/l1/reader.ts";
@@ -271,6 +272,28 @@ it("HOUSE-17: the last block is posted, nothing above it, and then only money mo
   expect(await relayer.run("post")).toEqual(["handover-1"]);
   expect(await lightClient.isRetired()).toBe(true);
   expect([await relayer.run(), relayer.warnings]).toEqual([[expect.stringMatching(/^pay-/)], []]);
+});
+
+it("HOUSE-7: no gas is spent on the days after a retirement, which are refunded without it", async () => {
+  const { id, cost } = await network.lease(1n, 5n);
+  await network.retire();
+  await pass(3n * DAY);
+  expect([await relayer.run("pay"), await network.leases.refundable(id)]).toEqual([[], cost]);
+});
+
+it("HOUSE-13: a wrong address in the rules holds up neither the totals nor the pay of the other contracts", async () => {
+  const wrong = { number: 1, address: `0x${"22".repeat(20)}` } as const;
+  const all = vi.spyOn(LeaseContracts.prototype, "all");
+  all.mockResolvedValue([{ number: 0, address: l1.book.leases }, wrong]);
+  onTestFinished(() => {
+    all.mockRestore();
+  });
+  await begin();
+  await network.lease(1n, 1n);
+  await endCommittee(ONE_SILENT);
+  await relayer.run("totals", "pay");
+  await endCommittee(ONE_SILENT);
+  expect(await relayer.run("totals", "pay")).toEqual(["totals-2", expect.stringMatching(/^pay-/)]);
 });
 
 it("HOUSE-10, HOUSE-17: another chain gets no block above the last one, and then the retirement", async () => {
