@@ -13,6 +13,7 @@ import { readCompiled } from "../src/l1/deployment/contractCode.ts";
 import type { LeasesBook } from "../src/l1/deployment/leasesBook.ts";
 import type { L1Client } from "../src/l1/rpc/l1Client.ts";
 import { awaitReceipt } from "../src/l1/rpc/receipt.ts";
+import * as Genesis from "../src/protocol/Genesis.ts";
 import { creationCode } from "./compiled.ts";
 import {
   constructions,
@@ -61,8 +62,9 @@ export async function deployNetwork(
   if (settings.parameters.token !== "development") await checkToken(client, settings.parameters.token);
   const contractsAt = (origin: Origin): readonly Construction[] =>
     constructions(plannedBook(origin, settings), settings);
-  const origin = await readOrigin(client, signer, { settings, planFile, contractsAt });
-  await createAll(client, signer, contractsAt(origin), origin, say);
+  const plan = { settings, planFile, contractsAt, bookOption: "--address-book" };
+  const origin = await readOrigin(client, signer, plan);
+  await createAll(client, signer, plan, origin, say);
   return plannedBook(origin, settings);
 }
 
@@ -78,8 +80,9 @@ export async function deployRemote(
   await checkChain(client, chain);
   const contractsAt = (origin: Origin): readonly Construction[] =>
     remoteConstructions(plannedRemoteBook(origin, chain), book, settings);
-  const origin = await readOrigin(client, signer, { settings: { book, settings, chain }, planFile, contractsAt });
-  await createAll(client, signer, contractsAt(origin), origin, say);
+  const plan = { settings: { book, settings, chain }, planFile, contractsAt, bookOption: "--remote-book" };
+  const origin = await readOrigin(client, signer, plan);
+  await createAll(client, signer, plan, origin, say);
   return plannedRemoteBook(origin, chain);
 }
 
@@ -91,14 +94,19 @@ export async function deployLeases(
   planFile: string,
   say: (line: string) => void = () => undefined,
 ): Promise<LeasesBook> {
+  // The check afterwards would find this too, but only once the gas is spent.
+  if (Genesis.hash(settings.cluster) !== book.genesisHash) {
+    throw new DeploymentError("nothing was deployed, because --cluster is not the file of the address book's network");
+  }
   if ((await client.provider.getCode(book.stakeTable)) === "0x") {
     throw new DeploymentError(`there is no stake table at ${book.stakeTable}: check --address-book and --l1-url`);
   }
   const contractsAt = (origin: Origin): readonly Construction[] => [
     leasesConstruction(plannedLeasesBook(origin, number), book, settings),
   ];
-  const origin = await readOrigin(client, signer, { settings: { book, settings, number }, planFile, contractsAt });
-  await createAll(client, signer, contractsAt(origin), origin, say);
+  const plan = { settings: { book, settings, number }, planFile, contractsAt, bookOption: "--leases-book" };
+  const origin = await readOrigin(client, signer, plan);
+  await createAll(client, signer, plan, origin, say);
   return plannedLeasesBook(origin, number);
 }
 
@@ -115,12 +123,12 @@ async function checkChain({ provider }: L1Client, { l1Block }: OtherChain): Prom
 async function createAll(
   client: L1Client,
   signer: Signer,
-  contracts: readonly Construction[],
-  { firstNonce }: Origin,
+  { contractsAt, bookOption }: Plan,
+  origin: Origin,
   say: (line: string) => void,
 ): Promise<void> {
-  for (const [index, construction] of contracts.entries()) {
-    await create(client, signer, construction, firstNonce + index);
+  for (const [index, construction] of contractsAt(origin).entries()) {
+    await create(client, signer, construction, origin.firstNonce + index, bookOption);
     say(`${construction.name} is at ${construction.address}`);
   }
 }
@@ -140,13 +148,15 @@ interface Plan {
   /** All inputs of the deployment. */
   readonly settings: object;
   readonly planFile: string;
+  /** The option that names the file for the new addresses. */
+  readonly bookOption: string;
   readonly contractsAt: (origin: Origin) => readonly Construction[];
 }
 
 async function readOrigin(
   client: L1Client,
   signer: Signer,
-  { settings, planFile, contractsAt }: Plan,
+  { settings, planFile, contractsAt, bookOption }: Plan,
 ): Promise<Origin> {
   const deployer = await signer.getAddress();
   const hash = id(toJson(settings));
@@ -160,7 +170,7 @@ async function readOrigin(
           : undefined;
     if (other === undefined) return known;
     throw new DeploymentError(
-      `${planFile} belongs to a deployment ${other}: resume it with the same files and account, or start a new one with a different --address-book`,
+      `${planFile} belongs to a deployment ${other}: resume it with the same files and account, or start a new one with a different ${bookOption}`,
     );
   }
   const { number } = await client.latestBlock();
@@ -190,7 +200,13 @@ async function checkFunds({ provider }: L1Client, deployer: string, contracts: r
   );
 }
 
-async function create(client: L1Client, signer: Signer, construction: Construction, nonce: number): Promise<void> {
+async function create(
+  client: L1Client,
+  signer: Signer,
+  construction: Construction,
+  nonce: number,
+  bookOption: string,
+): Promise<void> {
   const { name, address, args } = construction;
   const exists = async (): Promise<boolean> => (await client.provider.getCode(address)) !== "0x";
   if (await exists()) return;
@@ -205,7 +221,7 @@ async function create(client: L1Client, signer: Signer, construction: Constructi
     if (outcome?.kind === "mined") {
       if (outcome.receipt.status === 1) return;
       throw new DeploymentError(
-        `transaction ${outcome.receipt.hash} failed to create ${name}, so its address is no longer available: start over with a different --address-book`,
+        `transaction ${outcome.receipt.hash} failed to create ${name}, so its address is no longer available: start over with a different ${bookOption}`,
       );
     }
   }
@@ -217,7 +233,7 @@ async function create(client: L1Client, signer: Signer, construction: Constructi
   }
   if (!(await exists())) {
     throw new DeploymentError(
-      `another transaction used the nonce planned for ${name}, so its address is no longer available: start over with a different --address-book`,
+      `another transaction used the nonce planned for ${name}, so its address is no longer available: start over with a different ${bookOption}`,
     );
   }
 }

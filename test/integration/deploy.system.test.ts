@@ -131,7 +131,12 @@ describe("deployment", () => {
     const cheaper = local.parameters("local", { leases: { capacity: 1_000_000, pricePerGigabyte: 5 } });
     const file = ["--leases-book", local.file("leases.json")];
     await expect(local.run("leases", cheaper, [...file, "--number", "0"])).rejects.toThrow("--number");
+    const other = local.file("other.json");
+    writeFileSync(other, JSON.stringify(localClusterConfig(1_000_000, 1_000)));
+    const misled = local.run("leases", cheaper, [...file, "--number", "2", "--cluster", other]);
+    await expect(misled).rejects.toThrow("nothing was deployed");
     await local.run("leases", cheaper, [...file, "--number", "2"]);
+    await expect(local.run("leases", cheaper, [...file, "--number", "3"])).rejects.toThrow("a different --leases-book");
     const added = readLeasesBook(local.file("leases.json"));
     expect(await leasesAt(added.address, local.client.provider).newest()).toBe(2n * 2n ** 32n);
     expect(await local.run("check-leases", cheaper, file)).toMatch(/ 0 differ$/m);
