@@ -29,7 +29,7 @@ import { nativeBls } from "../support/nativeBls.ts";
 import { runCommand } from "../support/runCommand.ts";
 import { startTestNetwork, TIMEOUT_MS, type TestNetwork } from "./testNetwork.ts";
 
-/** The local committee changes with every epoch, so one epoch must be long enough to collect the signatures. */
+/** The signatures must reach L1 within two epochs, before the nodes reach the last block. */
 const EPOCH_LENGTH = 40;
 const NAMESPACE = NamespaceId(4242n);
 const UNBONDING_SECONDS = 21 * 86_400;
@@ -88,26 +88,23 @@ describe("a move to new contracts", { timeout: TIMEOUT_MS }, () => {
   });
 
   it("END-6: three of four operators sign the last block, and a staker posts their signatures", async () => {
-    const before = await status();
-    await expect.poll(async () => (await status()).committee, WAIT).toBeGreaterThan(before.committee);
-    const { checkpoint, committee } = await status();
-    lastHeight = (checkpoint / BigInt(EPOCH_LENGTH) + 2n) * BigInt(EPOCH_LENGTH);
+    // Without its relayer, L1 keeps the installed committee however long the signing takes.
+    await old.relayer.process()?.stop();
+    await old.chain.mine(2);
+    const { committee } = await status();
+    const { height } = await requestHealth(old.layout.nodeDir(expectPresent(old.validators[0], "a validator").name));
+    lastHeight = (height / BigInt(EPOCH_LENGTH) + 3n) * BigInt(EPOCH_LENGTH);
     const signed = ["--height", String(lastHeight), "--committee", String(committee), "--yes"];
     const files: string[] = [];
     for (const { name } of old.validators.slice(1)) {
-      files.push(at(`${name}.retirement`));
-      await json([
-        "retire",
-        "sign",
-        "--data-dir",
-        old.layout.nodeDir(name),
-        ...signed,
-        "--out",
-        at(`${name}.retirement`),
-      ]);
+      const out = at(`${name}.retirement`);
+      files.push(out);
+      const sign = ["retire", "sign", "--data-dir", old.layout.nodeDir(name), ...signed, "--out", out];
+      expect((await runCommand(sign)).stderr).toContain(old.book.genesisHash);
     }
     const sent = await on(old.layout, "retire", "send", "--signatures", ...files, ...as(staker));
     expect(sent).toMatchObject({ lastHeight: String(lastHeight) });
+    old.relayer.start();
   });
 
   it("END-5, HOUSE-17: the nodes stop at that block and say why, and the relayer retires the light client", async () => {

@@ -3,6 +3,7 @@ import { nobleBls } from "../../base/crypto/blsNoble.ts";
 import { OptionError } from "../../base/program/options.ts";
 import { busy } from "../../base/program/terminal.ts";
 import { expectPresent } from "../../base/runtime/assert.ts";
+import { span } from "../../base/runtime/span.ts";
 import { TransactionError } from "../../l1/account.ts";
 import { lightClientAt } from "../../l1/contracts.ts";
 import { InstalledCommittees } from "../../l1/lightClient/installedCommittee.ts";
@@ -19,6 +20,8 @@ import { readSignatureFile } from "./signatureFile.ts";
 
 /** A validator's file may be given twice, but more than this is a mistake. */
 const FILES_MAX = 2 * SEATS_MAX;
+/** After this time without a checkpoint, the nodes may be far ahead of L1. */
+const STALE_SECONDS = 3_600n;
 const RELEASED = "these contracts are of release 0.1.0, which cannot be retired: see docs/operating/new-contracts.md";
 
 interface Collected {
@@ -92,16 +95,35 @@ async function readClient({ client, book, table: stakeTable }: Readable) {
     client.latestBlock(),
   ]);
   if (last === undefined) throw new OptionError(RELEASED);
-  const { height, committee, trustedUntil } = state;
+  const { height, committee, trustedUntil, freshAt } = state;
   const isHalted = isFrozen || (committee !== 0n && timestamp >= trustedUntil);
-  return { lightClient, height, committee, newest, epochLength, isHalted, last: last === U64_MAX ? undefined : last };
+  const times = { isHalted, ageSeconds: timestamp - freshAt };
+  return { lightClient, height, committee, newest, epochLength, ...times, last: last === U64_MAX ? undefined : last };
+}
+
+type ClientView = Awaited<ReturnType<typeof readClient>>;
+
+/** END-1: says why L1 would refuse this retirement now, however much weight has signed it. */
+function obstacleOf({ height, committee }: Retire.Retire, client: ClientView): string | undefined {
+  if (client.last !== undefined && height >= client.last) return `the deployment already ends at block ${client.last}`;
+  // Committee 1 takes over with the first call.
+  const installed = client.committee === 0n ? 1n : client.committee;
+  if (client.isHalted) {
+    if (height === client.height && committee > client.committee) return undefined;
+    return `the chain has halted, so a committee that is newer than ${client.committee} must sign block ${client.height}`;
+  }
+  if (height < client.height) return `the chain has passed block ${height}, so everybody must sign a later one`;
+  if (committee < installed) return `committee ${installed} has taken over, so everybody must sign again for it`;
+  return committee > installed ? `they cannot be sent until committee ${committee} has taken over` : undefined;
 }
 
 /** `crema retire status`. */
 export async function showRetirement(options: L1Options & { readonly signatures?: readonly string[] }): Promise<void> {
   const read = async (l1: Readable): Promise<Report> => {
-    const { lightClient, height, committee, newest, epochLength, isHalted, last } = await readClient(l1);
+    const client = await readClient(l1);
+    const { lightClient, height, committee, newest, epochLength, isHalted, last } = client;
     const collected = options.signatures && (await collect(l1, options.signatures));
+    const obstacle = collected && obstacleOf(collected.retire, client);
     const state = last === height ? "retired" : isHalted ? "halted" : last === undefined ? "running" : "ending";
     const checkpointHash = await lightClient.lastHash();
     return {
@@ -111,6 +133,7 @@ export async function showRetirement(options: L1Options & { readonly signatures?
         ["checkpoint", `block ${height}; handovers are multiples of ${epochLength}`],
         ["committee", `${committee} is installed, and ${newest} is the newest`],
         ...(collected === undefined ? [] : [["signatures", describeWeight(collected)] as const]),
+        ...(obstacle === undefined ? [] : [["ATTENTION", obstacle] as const]),
       ]),
       value: {
         state,
@@ -125,6 +148,7 @@ export async function showRetirement(options: L1Options & { readonly signatures?
             ...collected.retire,
             isEnough: collected.weight >= quorum(collected.total),
             missing: missingOf(collected),
+            obstacle: obstacle ?? null,
           },
         }),
       },
@@ -138,10 +162,13 @@ export async function planRetirement(
   account: Account,
   options: AccountOptions & { readonly signatures: readonly string[] },
 ): Promise<Plan> {
-  const { lightClient, height: checkpoint, epochLength, isHalted } = await readClient(account);
+  const client = await readClient(account);
+  const { lightClient, height: checkpoint, epochLength, isHalted, ageSeconds } = client;
   const collected = await collect(account, options.signatures);
   const { retire, members, signatures, weight, total } = collected;
   if (weight < quorum(total)) throw new TransactionError(`nothing was sent: ${describeWeight(collected)}`);
+  const obstacle = obstacleOf(retire, client);
+  if (obstacle !== undefined) throw new TransactionError(`nothing was sent: ${obstacle}`);
   const { height, committee } = retire;
   const certificate = {
     viewNumber: 0n,
@@ -151,15 +178,18 @@ export async function planRetirement(
     ),
   };
   const near = `L1's checkpoint is already block ${checkpoint}. Any block above ${height} that becomes final before the nodes see this transaction is abandoned`;
+  const stale = `L1's checkpoint is ${span(Number(ageSeconds) * 1_000)} old, so the nodes may have passed block ${height}. Check with \`crema status\`, because final blocks above it would be abandoned`;
+  const risk = ageSeconds > STALE_SECONDS ? stale : height - checkpoint <= 2n * epochLength ? near : undefined;
   return {
     title: `End this deployment with block ${height}`,
     terms: [
+      ["the network", `has stake table ${account.book.stakeTable}, and genesis hash ${account.book.genesisHash}`],
       ["signatures", describeWeight(collected)],
       [
         "afterwards",
         "no block is confirmed and no lease is sold. Proofs stay valid, and stake, bonds and refunds can be withdrawn",
       ],
-      ...(!isHalted && height - checkpoint <= 2n * epochLength ? [["ATTENTION", near] as const] : []),
+      ...(isHalted || risk === undefined ? [] : [["ATTENTION", risk] as const]),
     ],
     phrase: `retire at block ${height}`,
     call: await lightClient.retire.populateTransaction(height, committee, certificate),

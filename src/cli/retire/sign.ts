@@ -1,7 +1,9 @@
-import { existsSync } from "node:fs";
+import { accessSync, constants, existsSync } from "node:fs";
+import { dirname } from "node:path";
 
 import { OptionError } from "../../base/program/options.ts";
 import { lineWidth, printNotice } from "../../base/program/terminal.ts";
+import { messageOf } from "../../base/runtime/errors.ts";
 import { writeFileDurably } from "../../base/storage/durableFile.ts";
 import { requestRetirementSignature } from "../../node/admin/adminClient.ts";
 import { AdminError } from "../../node/admin/adminMessages.ts";
@@ -25,14 +27,27 @@ export async function signRetirement(options: Options): Promise<void> {
   const { height, committee } = retire;
   // The signature is only a copy, but the file may be anything, such as a key.
   if (existsSync(out)) throw new OptionError(`${out} exists: choose another file with --out`);
+  try {
+    accessSync(dirname(out), constants.W_OK);
+  } catch (error) {
+    throw new OptionError(`cannot write ${out}, so nothing was signed: ${messageOf(error)}`);
+  }
   const checked = await requestRetirementSignature(dataDir, { ...retire, isDryRun: true });
   if (checked.kind === "refused") throw new AdminError(`nothing was signed: ${checked.reason}`);
+  const chain = checked.kind === "valid" ? checked.chain : undefined;
   const terms = [
+    ["the node", dataDir],
+    ...(chain === undefined
+      ? []
+      : [
+          ["the network", `${chain.name}, with genesis hash ${chain.genesisHash}`] as const,
+          ["its newest block", `is ${chain.height}`] as const,
+        ]),
     ["with a quorum", `anyone can end the deployment with block ${height}. Nobody can undo that`],
     ["your signature", `cannot be taken back. It counts for as long as committee ${committee} can end the deployment`],
     [
       "check first",
-      "that the rollups have moved by then, and that the other operators sign the same height and committee",
+      "that this is the network to end, that the rollups have moved by then, and that the other operators sign the same height and committee",
     ],
   ] as const;
   printNotice(`\nEnd this deployment with block ${height}\n\n${paragraphs(terms, lineWidth())}\n`);

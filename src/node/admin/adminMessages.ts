@@ -30,7 +30,11 @@ export const retirementRequestBody = z.strictObject({
 });
 export const retirementAnswerBody = z.discriminatedUnion("kind", [
   z.object({ kind: z.literal("refused"), reason: z.string() }),
-  z.object({ kind: z.literal("valid") }),
+  z.object({
+    kind: z.literal("valid"),
+    /** During a move, an operator runs nodes of two networks, and must see which one this is. */
+    chain: z.object({ name: z.string(), genesisHash: Scalar.hash, height: Scalar.height }).optional(),
+  }),
   z.object({
     kind: z.literal("signed"),
     key: Scalar.fixedBytes(PUBLIC_KEY_BYTES),

@@ -5,6 +5,7 @@ import type { L1View } from "../../l1/follower/l1View.ts";
 import type { Health, NodeStatus } from "../../protocol/api/health.ts";
 import type { Versions } from "../../protocol/api/upgradeViews.ts";
 import { LIMITS_MAX } from "../../protocol/ClusterConfig.ts";
+import * as Genesis from "../../protocol/Genesis.ts";
 import { openAdminSocket, type AdminCommands } from "../admin/adminSocket.ts";
 import type { Core } from "../core/core.ts";
 import { signRetirement } from "../forks/retirement.ts";
@@ -49,9 +50,11 @@ export async function openAdmin(
       report: () => ({ status: core.upgrades(), versions: versions() }),
       sign: ({ rules, isDryRun }) => (isDryRun ? Promise.resolve(core.checkUpgrade(rules)) : core.signUpgrade(rules)),
     },
-    signRetirement: ({ isDryRun, ...retire }) => {
+    signRetirement: async ({ isDryRun, ...retire }) => {
       const chain = { height: core.status().height, epochLength: BigInt(cluster.epochLength) };
-      return signRetirement({ l1, signers: keys?.signers() ?? [], ...chain }, retire, isDryRun);
+      const outcome = await signRetirement({ l1, signers: keys?.signers() ?? [], ...chain }, retire, isDryRun);
+      if (outcome.kind !== "valid") return outcome;
+      return { ...outcome, chain: { name: cluster.name, genesisHash: Genesis.hash(cluster), height: chain.height } };
     },
     health: () => {
       const status = core.status();
