@@ -1,13 +1,15 @@
 import { writeFileSync } from "node:fs";
+import { createServer } from "node:http";
 
 import { getBytes, toBeHex } from "ethers";
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { z } from "zod";
 
 import { formatSignatureFile } from "../../src/cli/retire/signatureFile.ts";
 import { genuineCode } from "../../src/l1/deployment/contractCode.ts";
 import { requireGenuineContracts } from "../../src/l1/deployment/genuineContracts.ts";
 import { findAttendance } from "../../src/l1/staking/notices.ts";
+import * as UpgradeViews from "../../src/protocol/api/upgradeViews.ts";
 import * as Retire from "../../src/protocol/Retire.ts";
 import { CommitteeId, Height } from "../../src/protocol/scalars.ts";
 import { keyPair } from "../contracts/support/bls.ts";
@@ -16,6 +18,7 @@ import { create } from "../contracts/support/released.ts";
 import { possession, TOKENS } from "../contracts/support/world.ts";
 import { failureOf, serveEvm, type ServedEvm } from "../l1/servedEvm.ts";
 import { nativeBls } from "../support/nativeBls.ts";
+import { nextRules, upgradeStatus } from "../support/upgradeStatus.ts";
 
 /** An address without a key, as a Safe has. */
 const SAFE = "0x5afe00000000000000000000000000000000cafe";
@@ -82,6 +85,15 @@ describe("with the contracts of release 0.1.0", () => {
       lease,
     });
     expect(await l1.crema("lease", "list", ...further)).toMatchObject({ leases: [{ lease }] });
+    expect(await failureOf(l1.crema("lease", "refund", "--id", lease, ...l1.asOperator))).toContain("--leases-book");
+
+    const listWith = (changes: object): Promise<string> => {
+      writeFileSync(l1.at("leases-1.json"), JSON.stringify({ ...book, ...changes }));
+      return failureOf(l1.crema("lease", "list", ...further));
+    };
+    expect(await listWith({ address: await network.leases.getAddress() })).toBe("it did not fail");
+    expect(await listWith({ number: 2 })).toContain("but it is contract 1");
+    for (const address of [SAFE, l1.book.leases]) expect(await listWith({ address })).toContain("is not a further");
   });
 
   it.each([
@@ -120,6 +132,7 @@ describe("with today's contracts", () => {
     await token.mint(SAFE, 1_000n * TOKENS);
     expect(await asSafe(...delegate)).toBe(2);
     expect(await token.allowance(SAFE, stakeTable)).toBe(0n);
+    expect(JSON.stringify(await l1.crema(...delegate, "--calls-for", SAFE, "--dry-run"))).toContain("you paid 7");
     expect(await asSafe("stake", "undelegate", "--validator", "2", "--all")).toBe(1);
     expect(await l1.crema("stake", "show", "--owner", SAFE)).toMatchObject({ stakes: [], tickets: [{ validator: 2 }] });
     expect(await failureOf(asSafe("seat", "leave", "--validator", "2"))).toContain("validator 2 belongs to");
@@ -127,6 +140,27 @@ describe("with today's contracts", () => {
     const buy = [...LEASE, "--out", l1.at("safe.json")];
     expect(await asSafe(...buy)).toBe(2);
     expect(await l1.crema(...buy, "--calls-for", SAFE)).toMatchObject({ lease: "1", owner: SAFE, recovered: true });
+  });
+
+  it("a lease that a contract account has bought is refunded, although its file was never completed", async () => {
+    await network.world.token.mint(SAFE, 1_000n * TOKENS);
+    await asSafe(...LEASE, "--out", l1.at("ordered.json"));
+    await network.retire();
+    expect(await asSafe("lease", "refund", "--lease", l1.at("ordered.json"))).toBe(1);
+    expect(await network.world.token.balanceOf(SAFE)).toBe(1_000n * TOKENS);
+  });
+
+  it("LEASE-14: nothing is paid to a contract that the nodes' rules have dropped", async () => {
+    const rules = nextRules({ leases: { original: false, added: [] } });
+    const body = JSON.stringify(z.encode(UpgradeViews.upgradeStatus, upgradeStatus({ rules })));
+    const node = createServer((_, response) => response.end(body));
+    await new Promise<void>((resolve) => node.listen(0, "127.0.0.1", resolve));
+    onTestFinished(() => void node.close());
+    const nodeUrls = [`http://127.0.0.1:${String(z.object({ port: z.int() }).parse(node.address()).port)}`];
+    writeFileSync(l1.at("network.json"), JSON.stringify({ ...l1.book, l1Url: l1.url, nodeUrls, epochLength: 100 }));
+    const buy = [...LEASE, "--network", l1.at("network.json"), "--out", l1.at("dropped.json"), ...l1.asOperator];
+    expect(await failureOf(l1.crema(...buy))).toContain("nodes would ignore this lease");
+    expect(await network.leases.newest()).toBe(0n);
   });
 
   it("WORK-7: a silent validator is shown with its date, until its operator answers", async () => {
@@ -184,7 +218,12 @@ describe("with today's contracts", () => {
     expect(
       await failureOf(send(...two, sign(1, 200n, Retire.hash({ height: Height(1n), committee: CommitteeId(1n) })))),
     ).toContain("another network");
+    await network.world.helpers.time.increase(7_200);
+    expect(JSON.stringify(await send(...two, sign(1), "--dry-run"))).toContain("the nodes may have passed block 200");
     expect(await send(...two, sign(1))).toMatchObject({ lastHeight: "200" });
+    expect(await l1.crema("retire", "status", "--signatures", ...two)).toMatchObject({
+      signed: { obstacle: "the deployment already ends at block 200" },
+    });
     expect(await l1.crema("retire", "status")).toMatchObject({ state: "ending", lastHeight: "200" });
 
     await network.post({ height: 200n, nextCommittee: 2n });

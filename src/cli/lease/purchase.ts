@@ -26,9 +26,17 @@ import { NamespaceId } from "../../protocol/scalars.ts";
 import { clientLeaseOf, LeaseFileError, soldLeasesOf, type LeaseFile } from "../../sdk/leaseFile.ts";
 import { submitterOf } from "../../sdk/transactions/lease.ts";
 import { report, type Report } from "../output/report.ts";
-import { readBook, withL1, type Account, type AccountOptions, type Readable } from "../staking/connection.ts";
+import {
+  readBook,
+  withL1,
+  type Account,
+  type AccountOptions,
+  type L1Options,
+  type Readable,
+} from "../staking/connection.ts";
 import type { Plan } from "../staking/plan.ts";
 import { sendTransaction } from "../staking/transaction.ts";
+import { askForRules, requireHonoured } from "./honoured.ts";
 import {
   isLocal,
   readCalendar,
@@ -195,7 +203,12 @@ async function purchase(given: PaymentOptions, record: LeaseRecord, prepare: Pre
   await sendTransaction((account) => plan(account, options, record, prepare), { ...options, ...defaults });
 }
 
-async function plan(account: Account, options: PaymentOptions, record: LeaseRecord, prepare: Prepare): Promise<Plan> {
+async function plan(
+  account: Account,
+  options: PaymentOptions & L1Options,
+  record: LeaseRecord,
+  prepare: Prepare,
+): Promise<Plan> {
   const { client, book, token, address } = account;
   const added = options.leasesBook === undefined ? undefined : readLeasesBook(options.leasesBook);
   const origin =
@@ -203,6 +216,7 @@ async function plan(account: Account, options: PaymentOptions, record: LeaseReco
   const calendar = await readCalendar(account);
   const { title, file, terms, notes } = await prepare(account, calendar);
   const { cost } = await quoteFor(account, terms, calendar);
+  const honoured = requireHonoured(await askForRules(options.addressBook), added, terms);
   if (options.maxCost !== undefined && cost > token.parse(options.maxCost)) {
     const most = token.exact(token.parse(options.maxCost));
     throw new TransactionError(`this costs ${token.exact(cost)}, but --max-cost is ${most}`, "LeasesCostTooHigh");
@@ -217,14 +231,8 @@ async function plan(account: Account, options: PaymentOptions, record: LeaseReco
       ["period", `${daysText(terms)}${isLocal(account) ? ". A local network honours it at once" : ""}`],
       ["you pay", `${token.exact(cost)}, and never more. There is no refund for bandwidth that you do not use`],
       ...notes,
-      ...(added === undefined
-        ? []
-        : [
-            [
-              "the contract",
-              `is number ${String(added.number)}. Nodes honour it only while their rules name it: see \`upgrade status\``,
-            ] as const,
-          ]),
+      ...(added === undefined ? [] : [["the contract", `is number ${String(added.number)}`] as const]),
+      ...honoured,
       ...(origin === "unknown" ? [["NOT CHECKED", doubt] as const] : []),
     ],
     call: await leasesAt(book.leases, client.provider).lease.populateTransaction(...values),

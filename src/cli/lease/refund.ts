@@ -2,6 +2,7 @@ import { OptionError } from "../../base/program/options.ts";
 import { TransactionError } from "../../l1/account.ts";
 import { leasesAt } from "../../l1/contracts.ts";
 import { developmentLessee } from "../../l1/developmentLessee.ts";
+import { ownerOfLease } from "../../l1/leases.ts";
 import { unlessReleased } from "../../l1/rpc/newerGetter.ts";
 import { mapInBatches } from "../../l1/rpc/ranges.ts";
 import { openLeaseFile } from "../../sdk/leaseFile.ts";
@@ -9,6 +10,7 @@ import { readBook, type Account, type AccountOptions } from "../staking/connecti
 import type { Plan } from "../staking/plan.ts";
 import { sendTransaction } from "../staking/transaction.ts";
 import { isLocal, requireSameNetwork, withNetwork, type NetworkOptions } from "./network.ts";
+import { findOrdered } from "./record.ts";
 
 interface Options extends NetworkOptions, Omit<AccountOptions, keyof NetworkOptions> {
   readonly id?: bigint;
@@ -25,7 +27,7 @@ export async function refund(given: Options): Promise<void> {
 async function plan(account: Account, { id: given, lease: path }: Options): Promise<Plan> {
   const { client, book, token } = account;
   const contract = leasesAt(book.leases, client.provider);
-  const ids = given === undefined ? idsIn(account, path) : [given];
+  const ids = given === undefined ? await idsIn(account, path) : [await known(account, given)];
   const amounts = await mapInBatches(ids, async (id) => {
     const amount = await unlessReleased(contract.refundable(id));
     if (amount === undefined) throw new OptionError(`${book.leases} is of release 0.1.0, which refunds nothing`);
@@ -58,8 +60,16 @@ async function plan(account: Account, { id: given, lease: path }: Options): Prom
   };
 }
 
-function idsIn(account: Account, path: string): readonly bigint[] {
+async function known({ client, book }: Account, id: bigint): Promise<bigint> {
+  if ((await ownerOfLease(client.provider, book.leases, id)) !== undefined) return id;
+  const advice = "If a further contract has sold it, name that one with --leases-book";
+  throw new OptionError(`contract ${book.leases} has no lease ${String(id)}. ${advice}`);
+}
+
+/** A purchase that was interrupted, or that a contract account made, is not among the file's leases yet. */
+async function idsIn(account: Account, path: string): Promise<readonly bigint[]> {
   const file = openLeaseFile(path);
   requireSameNetwork(account, file, path);
-  return file.leases.map(({ id }) => id);
+  const ordered = await findOrdered(account, file);
+  return [...file.leases, ...(ordered === undefined ? [] : [ordered])].map(({ id }) => id);
 }

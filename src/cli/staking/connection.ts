@@ -4,12 +4,19 @@ import type { Hex } from "../../base/codec/hex.ts";
 import { OptionError } from "../../base/program/options.ts";
 import { busy, printNotice } from "../../base/program/terminal.ts";
 import { connectTo, openWallet } from "../../l1/account.ts";
-import { developmentTokenAt, stakeTableAt, type DevelopmentToken, type StakeTable } from "../../l1/contracts.ts";
+import {
+  developmentTokenAt,
+  leasesAt,
+  stakeTableAt,
+  type DevelopmentToken,
+  type StakeTable,
+} from "../../l1/contracts.ts";
 import { readAddressBook, type AddressBook } from "../../l1/deployment/addressBook.ts";
 import { genuineCode } from "../../l1/deployment/contractCode.ts";
 import { CREATION_UNKNOWN, requireGenuineContracts } from "../../l1/deployment/genuineContracts.ts";
 import { readLeasesBook } from "../../l1/deployment/leasesBook.ts";
 import type { L1Client } from "../../l1/rpc/l1Client.ts";
+import { unlessReleased } from "../../l1/rpc/newerGetter.ts";
 import { staking } from "../../l1/staking/staking.ts";
 import type { BrowserWallet } from "../browserWallet/browserWallet.ts";
 import { createToken, type Token } from "../output/format.ts";
@@ -124,9 +131,23 @@ async function connected<T>(options: L1Options, work: (client: L1Client, book: A
   const book = readBook(options);
   const client = connectTo(options.l1Url, BigInt(book.chainId));
   try {
+    if (options.leasesBook !== undefined) await requireLeasesBook(client, book, options.leasesBook);
     return await work(client, book);
   } finally {
     client.close();
+  }
+}
+
+/** Nodes honour no lease whose id belongs to another number (UPGRADE-14). */
+async function requireLeasesBook({ provider }: L1Client, book: AddressBook, path: string): Promise<void> {
+  const { number, address } = readLeasesBook(path);
+  const contract = leasesAt(address, provider);
+  const found = (await provider.getCode(address)) === "0x" ? undefined : await unlessReleased(contract.NUMBER());
+  if (found === undefined || (await contract.STAKE_TABLE()).toLowerCase() !== book.stakeTable) {
+    throw new OptionError(`${address} is not a further Leases contract of this network: is ${path} for another one?`);
+  }
+  if (found !== BigInt(number)) {
+    throw new OptionError(`${path} says that ${address} is contract ${String(number)}, but it is contract ${found}`);
   }
 }
 

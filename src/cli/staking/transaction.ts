@@ -33,7 +33,8 @@ export async function sendTransaction<O extends AccountOptions>(planOf: Planner<
 async function prepare(account: Account, options: AccountOptions, plan: Plan): Promise<Report> {
   const calls = await busy("Simulating the transaction", callsFor(account, plan), options);
   const final = plan.phrase === undefined ? [] : [["ATTENTION", "this cannot be undone"] as const];
-  const terms = [...plan.terms, ...final, ...doubtsOf(account, plan)];
+  const earlier = await busy("Querying Ethereum", repetitionOf(account, plan), options);
+  const terms = [...plan.terms, ...final, ...earlier, ...doubtsOf(account, plan)];
   printNotice(`\n${plan.title}\n\n${paragraphs(terms, lineWidth())}\n`);
   // A purchase must not be made without its key, so there are no calls unless that is saved.
   if (options.dryRun === true) return dryRunOf(plan, terms);
@@ -109,7 +110,8 @@ interface Checked {
 }
 
 /** Makes sure that the transaction can succeed. */
-async function check(account: Account, { call, payment }: Plan): Promise<Checked> {
+async function check(account: Account, plan: Plan): Promise<Checked> {
+  const { call, payment } = plan;
   const { client, signer, address, token, erc20 } = account;
   const { provider } = client;
   const [sent, mined] = await Promise.all([
@@ -129,7 +131,7 @@ async function check(account: Account, { call, payment }: Plan): Promise<Checked
     provider.getFeeData(),
     provider.getBalance(address),
     erc20.balanceOf(address),
-    payment === undefined || payment.spender !== undefined ? undefined : earlierPayment(account, payment.amount),
+    repetitionOf(account, plan),
   ]);
   const priceMax = maxFeePerGas ?? gasPrice ?? 0n;
   const most = gas.most * priceMax;
@@ -143,7 +145,7 @@ async function check(account: Account, { call, payment }: Plan): Promise<Checked
         `about ${ether(gas.expected * (gasPrice ?? 0n))}${signer instanceof BaseWallet ? `, and at most ${ether(most)}` : ""}`,
       ],
       ["your account", `${address}, with ${token.show(tokens)} and ${ether(wei)}`],
-      ...(earlier === undefined ? [] : [["ATTENTION", earlier] as const]),
+      ...earlier,
     ],
     sent,
     priceMax,
@@ -153,6 +155,13 @@ async function check(account: Account, { call, payment }: Plan): Promise<Checked
       prices: maxFeePerGas === null ? { type: 0, gasPrice } : { type: 2, maxFeePerGas, maxPriorityFeePerGas },
     },
   };
+}
+
+/** Warns if the account has just paid the stake table the same amount. */
+async function repetitionOf(account: Account, { payment }: Plan): Promise<Plan["terms"]> {
+  if (payment === undefined || payment.spender !== undefined) return [];
+  const earlier = await earlierPayment(account, payment.amount);
+  return earlier === undefined ? [] : [["ATTENTION", earlier]];
 }
 
 /** The user may have taken an hour to confirm, or confirmed the same transaction in two terminals. */

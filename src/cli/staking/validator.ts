@@ -65,10 +65,15 @@ export async function announce(account: Account, { validator: id, registration }
   };
 }
 
+/** The contracts of release 0.1.0 have none. */
+async function keyDelayMs({ table }: Account): Promise<number> {
+  return Number((await unlessReleased(table.KEY_DELAY())) ?? 0n) * 1_000;
+}
+
 export async function setKey(account: Account, { validator: id, registration }: RegistrationOptions): Promise<Plan> {
   const { key, keyHash, possession } = readRegistration(registration, account);
   const { terms } = await validatorWithTerms(account, id);
-  const delayMs = Number((await unlessReleased(account.table.KEY_DELAY())) ?? 0n) * 1_000;
+  const delayMs = await keyDelayMs(account);
   const from =
     delayMs === 0
       ? "the next committee"
@@ -127,7 +132,7 @@ export async function accept(account: Account, { validator: id, registration }: 
       ["from now on", "this account manages it, and gets its commission and its bond"],
       [
         "you can lose",
-        `the whole bond, if someone else has its voting key and signs conflicting votes. \`validator set-key\` changes the key, but the old one remains slashable for another ${unbondingOf(terms)}`,
+        `the whole bond, if someone else has its voting key and signs conflicting votes. \`validator set-key\` changes the key, but the old one remains slashable for another ${span((await keyDelayMs(account)) + terms.unbondingMs)}`,
       ],
     ],
     call: await account.table.accept.populateTransaction(id, network),

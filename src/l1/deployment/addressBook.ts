@@ -17,7 +17,7 @@ import { checksumOf } from "../../base/crypto/checksum.ts";
 import { toHash } from "../../base/crypto/hash.ts";
 import { SetupError } from "../../base/runtime/exitCode.ts";
 
-const address = hexText({ bytes: 20, message: "expected 0x and 20 bytes of hexadecimal" }).transform(
+export const address = hexText({ bytes: 20, message: "expected 0x and 20 bytes of hexadecimal" }).transform(
   (text): `0x${string}` => `0x${text.slice(2)}`,
 );
 const hash = hexText({ bytes: 32, message: "expected 0x and 32 bytes of hexadecimal" }).transform((text) =>
