@@ -131,7 +131,10 @@ export async function showRetirement(options: L1Options & { readonly signatures?
         ["deployment", state],
         ["last block", last ?? "not set"],
         ["checkpoint", `block ${height}; handovers are multiples of ${epochLength}`],
-        ["committee", `${committee} is installed, and ${newest} is the newest`],
+        [
+          "committee",
+          `${committee === 0n ? "none" : committee} is installed, and ${newest === 0n ? "none exists" : `${newest} is the newest`}`,
+        ],
         ...(collected === undefined ? [] : [["signatures", describeWeight(collected)] as const]),
         ...(obstacle === undefined ? [] : [["ATTENTION", obstacle] as const]),
       ]),
