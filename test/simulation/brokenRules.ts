@@ -161,7 +161,7 @@ export const BROKEN_RULES: Readonly<Record<string, BrokenRule>> = {
   },
   "ETH-14.stored": {
     why: "a node forgets a halt when it restarts",
-    edits: [edit(MAY_VOTE, `return isResumeDue ? "expired" : lightClient;`, `return "live";`)],
+    edits: [edit(MAY_VOTE, `return isResumeDue || isEnding ? "expired" : lightClient;`, `return "live";`)],
   },
   "INDEX-3": {
     why: "a handover's index does not record when data was published",
