@@ -1,5 +1,5 @@
-import { existsSync } from "node:fs";
-import { access, constants, mkdir, mkdtemp, readFile, readlink, realpath, rm, stat, writeFile } from "node:fs/promises";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { access, constants, mkdir, readFile, readlink, realpath, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, delimiter, dirname, join, resolve } from "node:path";
 
@@ -49,11 +49,10 @@ export async function startPrivateRedis(server: string, path: string, logger = s
   await waitForPrevious(folder);
   await removeStaleSocketDir(folder);
   // Socket paths are limited to about 100 bytes, so the socket cannot live in the data folder.
-  const socketDir = await mkdtemp(join(tmpdir(), SOCKET_DIR_PREFIX));
+  const { socketDir, removeSocketDir } = createSocketDir();
   const socket = join(socketDir, SOCKET_FILE);
-  const removeSocketDir = (): Promise<void> => rm(socketDir, { recursive: true, force: true });
-  let running = await startOrReplace(server, folder, socket, logger).catch(async (error: unknown) => {
-    await removeSocketDir();
+  let running = await startOrReplace(server, folder, socket, logger).catch((error: unknown) => {
+    removeSocketDir();
     throw error;
   });
   const quiet = withoutRepeats(logger, systemClock);
@@ -85,9 +84,20 @@ export async function startPrivateRedis(server: string, path: string, logger = s
     cancel();
     await restarting;
     await running.stop();
-    await removeSocketDir();
+    removeSocketDir();
   };
   return { socket, server, stop, failure: () => failure };
+}
+
+/** The folder also goes when the process exits, because a relayer that is still starting, or slow to stop, does not wait for `stop`. */
+function createSocketDir(): { readonly socketDir: string; readonly removeSocketDir: () => void } {
+  const socketDir = mkdtempSync(join(tmpdir(), SOCKET_DIR_PREFIX));
+  const removeSocketDir = (): void => {
+    process.off("exit", removeSocketDir);
+    rmSync(socketDir, { recursive: true, force: true, maxRetries: 3 });
+  };
+  process.once("exit", removeSocketDir);
+  return { socketDir, removeSocketDir };
 }
 
 /**

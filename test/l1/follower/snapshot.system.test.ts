@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
 import { keccakHash } from "../../../src/base/crypto/hash.ts";
 import { silentLogger } from "../../../src/base/runtime/logger.ts";
+import { mined } from "../../../src/l1/account.ts";
 import { contractInterface, leasesAt, type ContractName } from "../../../src/l1/contracts.ts";
 import { encodeEventFile, readEventFile, type EventFile } from "../../../src/l1/follower/eventFile.ts";
 import { FinalizedState, type FinalizedStateOptions } from "../../../src/l1/follower/finalizedState.ts";
@@ -38,9 +39,9 @@ beforeAll(async () => {
   deployment = await deploy(anvil, { epochLength: 100n, validators: 4, isInstalled: false, rotationInterval: 5 });
   const { book, deployer, stakeTable } = deployment;
   const tomorrow = Math.floor((await anvil.provider.getBlock("latest"))!.timestamp / 86_400) + 2;
-  await leasesAt(book.leases, deployer).lease(7, OTHER, 100_000, tomorrow, tomorrow + 1, 10n ** 24n);
+  await mined(leasesAt(book.leases, deployer).lease(7, OTHER, 100_000, tomorrow, tomorrow + 1, 10n ** 24n));
   await deployment.register();
-  await stakeTable.exit(5);
+  await mined(stakeTable.exit(5));
   await anvil.mine(4);
   writeFileSync(bookFile, JSON.stringify(book));
   await crema(anvil.url, "create", "--out", snapshotFile);
@@ -49,7 +50,7 @@ beforeAll(async () => {
   await deployment.rotate();
   await anvil.rpc("anvil_mine", [140]);
   // This one is in the state, but not final.
-  await stakeTable.exit(6);
+  await mined(stakeTable.exit(6));
   pruned = await startProxy(anvil.url);
   pruned.lie = (method, _params, truth) =>
     method === "eth_getLogs"

@@ -29,6 +29,18 @@ describe.runIf(redisServerPath !== undefined)("the socket folder of a killed rel
     rmSync(foreign, { recursive: true });
     folder.remove();
   });
+
+  it("is removed at once if the relayer exits without stopping its server", () => {
+    const folder = temporaryFolder();
+    const source = JSON.stringify(new URL("../../../relayer/backends/privateRedis.ts", import.meta.url).href);
+    const program = `const { startPrivateRedis } = await import(${source});
+      console.log((await startPrivateRedis(...process.argv.slice(1))).socket);
+      process.exit();`;
+    const args = ["--input-type=module", "-e", program, redisServerPath ?? "", folder.path];
+    const socketDir = dirname(execFileSync(process.execPath, args, { encoding: "utf8" }));
+    expect([dirname(socketDir), existsSync(socketDir)]).toEqual([tmpdir(), false]);
+    rmSync(folder.path, { recursive: true, force: true, maxRetries: 10 });
+  });
 });
 
 describe.runIf(redisServerPath !== undefined)("a private server that was killed", () => {
