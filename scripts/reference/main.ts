@@ -1,0 +1,7 @@
+/** `npm run reference` writes docs/reference. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+import { FOLDER, PAGES } from "./pages.ts";
+
+for (const [name, generate] of Object.entries(PAGES)) writeFileSync(join(FOLDER, name), generate());
