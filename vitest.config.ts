@@ -42,7 +42,7 @@ export default defineConfig({
       project("mocked", {}),
       project("system", { experimental: { viteModuleRunner: false } }),
     ],
-    // Generous timeouts, because processes, key derivation and simulations are slow. No test depends on timing.
+    // Generous timeouts, because processes, key derivation and simulations are slow.
     testTimeout: 120_000,
     hookTimeout: 120_000,
     expect: { poll: { timeout: 60_000, interval: 10 } },

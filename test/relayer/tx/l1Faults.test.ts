@@ -8,7 +8,7 @@ import { createTxWorld, LIMITS, REFUSING, startTxL1, TARGET, type TxWorld } from
 const DAY_MS = 86_400_000;
 const GWEI = 1_000_000_000n;
 
-/** Incidents that have hit other relayers or can happen on any L1. docs/relayer-faults.md lists them. */
+/** Incidents that have hit other relayers or can happen on any L1. test/relayer/faults.md lists them. */
 describe("faults of a real L1 node", () => {
   let anvil: Anvil;
   let world: TxWorld;
