@@ -1,4 +1,4 @@
-/** `npm run reference` writes docs/reference. */
+/** `npm run reference` writes docs/reference, and the index of docs/adr. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 

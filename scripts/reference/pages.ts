@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { ROOT } from "../../src/base/program/installation.ts";
 import { commandsPage } from "./commands.ts";
 import { contractsPage } from "./contracts.ts";
+import { decisionsPage } from "./decisions.ts";
 import { errorsPage } from "./errors.ts";
 import { httpApiPage } from "./httpApi.ts";
 import { metricsPage } from "./metrics.ts";
@@ -20,4 +21,5 @@ export const PAGES: Readonly<Record<string, () => string>> = {
   "errors.md": errorsPage,
   "metrics.md": metricsPage,
   "contracts.md": contractsPage,
+  "../adr/README.md": decisionsPage,
 };

@@ -11,6 +11,6 @@ describe("docs/reference", () => {
   });
 
   it("has only generated pages and their index", () => {
-    expect(readdirSync(FOLDER).sort()).toEqual(["README.md", ...Object.keys(PAGES)].sort());
+    expect(readdirSync(FOLDER).filter((name) => !(name in PAGES))).toEqual(["README.md"]);
   });
 });
