@@ -58,7 +58,7 @@ const seconds = integer(0, 10_000_000);
 const milliseconds = integer(10, 10_000_000);
 
 /** Settings of a light client on another chain. */
-const REMOTE_TABLE = {
+export const REMOTE_TABLE = {
   addressBook: { description: "JSON file written by `crema deploy remote`", parse: text(), isPath: true },
   urls: { description: "JSON-RPC URLs of that chain", parse: httpUrls(ENDPOINTS_MAX) },
   web3signerUrl: {

@@ -1,6 +1,6 @@
-import { TABLE } from "../../relayer/config.ts";
+import { REMOTE_TABLE, TABLE } from "../../relayer/config.ts";
 import { FieldError, type RecordTable, type Table } from "../../src/base/config/configTable.ts";
-import { MARKET_MAKER_FIELDS } from "../../src/marketMaker/config.ts";
+import { CHAIN_FIELDS, MARKET_MAKER_FIELDS, PAIR_FIELDS } from "../../src/marketMaker/config.ts";
 import { NODE_FIELDS } from "../../src/node/setup/nodeConfig.ts";
 import { SIGNER_PROCESS_FIELDS } from "../../src/node/setup/signerConfig.ts";
 import { SIGNER_FIELDS } from "../../src/opstack/bond/config.ts";
@@ -20,8 +20,16 @@ export const SERVICES: Readonly<Record<string, Table>> = {
   "Market maker": MARKET_MAKER_FIELDS,
 };
 
+/** The settings that are lists, with the settings of their entries. */
+const LISTS: Readonly<Record<string, RecordTable>> = {
+  remoteClients: REMOTE_TABLE,
+  chains: CHAIN_FIELDS,
+  pairs: PAIR_FIELDS,
+};
+
 /** A parser states its range only when it refuses a value. */
-function accepted({ parse }: RecordTable[string]): string {
+function accepted({ parse, isPath }: RecordTable[string]): string {
+  if (isPath === true) return "a path";
   try {
     parse("?");
     return "text";
@@ -34,6 +42,16 @@ function accepted({ parse }: RecordTable[string]): string {
 function defaultOf(field: RecordTable[string]): string {
   if (field.default === undefined) return "**required**";
   return field.default === "" ? "" : code(field.default);
+}
+
+function entrySection(list: string, entry: RecordTable): string[] {
+  const rows = Object.entries(entry).map(([key, field]) => [
+    code(key),
+    defaultOf(field),
+    field.description,
+    accepted(field),
+  ]);
+  return [`### Each entry of ${code(list)}`, table(["setting", "default", "meaning", "accepts"], rows)];
 }
 
 export function settingsPage(): string {
@@ -49,9 +67,10 @@ export function settingsPage(): string {
           code(field.env),
           defaultOf(field),
           field.description,
-          field.isPath === true ? "a path" : accepted(field),
+          accepted(field),
         ]),
       ),
+      ...Object.entries(LISTS).flatMap(([list, entry]) => (list in fields ? entrySection(list, entry) : [])),
     ]),
   ]);
 }

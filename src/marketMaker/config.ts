@@ -26,7 +26,7 @@ export const decimal = (value: string): bigint => {
 };
 
 /** A chain on which the market maker trades. */
-const CHAIN_FIELDS = {
+export const CHAIN_FIELDS = {
   name: { description: "name of the chain in pairs and logs", parse: text(32) },
   rpcUrl: { description: "RPC endpoint that serves only blocks confirmed by Crema", parse: httpUrl },
   escrow: { description: "address of Swaps", parse: address },
@@ -34,7 +34,7 @@ const CHAIN_FIELDS = {
 } as const satisfies RecordTable;
 
 /** A trading pair, in one direction. */
-const PAIR_FIELDS = {
+export const PAIR_FIELDS = {
   name: { description: "name in the price feed and in log lines", parse: text(64) },
   paysChain: { description: "the chain on which the taker pays", parse: text(32) },
   paysToken: { description: "the token that the taker pays", parse: address },
