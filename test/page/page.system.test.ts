@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -27,6 +27,7 @@ import * as Committee from "../../src/protocol/Committee.ts";
 import type { FinalizedHeader } from "../../src/protocol/lightclient/finalizedHeader.ts";
 import { Height, NamespaceId } from "../../src/protocol/scalars.ts";
 import { startPrunedL1 } from "../l1/prunedL1.ts";
+import { runCommand } from "../support/runCommand.ts";
 import { until } from "../support/until.ts";
 import { chromium, startBrowser, type Browser, type Tab } from "./browser.ts";
 import { finalize, forgeNetwork, forgeResponses, forgeWorker, inWorker, secretKeysOf } from "./forgery.ts";
@@ -619,6 +620,27 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
     await goTo(`stake/${recipient}`);
     await tab.see("Withdrawals");
     await tab.see("12.00");
+  });
+
+  it("announces rules that the operators have signed, with what they change", async () => {
+    const { layout, validators, cluster } = network;
+    const file = join(layout.dataDir, "rules.json");
+    // A node cannot answer for a moment after each handover, and `until` tries again.
+    const draft = await until("the rules are drafted", () =>
+      runCommand(["upgrade", "draft", "--api-url", node, "--json"]),
+    );
+    const rules = z.looseObject({}).parse(JSON.parse(draft.stdout));
+    writeFileSync(file, JSON.stringify({ ...rules, deltaMs: cluster.deltaMs + 1 }));
+    for (const { name } of validators) {
+      const sign = ["upgrade", "sign", file, "--data-dir", layout.nodeDir(name), "--yes"];
+      await until(`${name} has signed`, () => runCommand(sign));
+    }
+    const client = await network.client(0);
+    await until("a handover has adopted them", async () => (await client.rules())?.pending, START_MS / 2);
+    await goTo("");
+    await tab.see("have signed rules 1.");
+    await tab.see("from 1,000 to 1,001");
+    await picture("pending-rules");
   });
 
   it("passes automated accessibility and layout checks on every screen and size", async () => {
