@@ -26,6 +26,7 @@ import * as Wire from "../../src/protocol/api/wire.ts";
 import * as Committee from "../../src/protocol/Committee.ts";
 import type { FinalizedHeader } from "../../src/protocol/lightclient/finalizedHeader.ts";
 import { Height, NamespaceId } from "../../src/protocol/scalars.ts";
+import { clientFromNetworkFile } from "../../src/sdk/networkFile.ts";
 import { startPrunedL1 } from "../l1/prunedL1.ts";
 import { runCommand } from "../support/runCommand.ts";
 import { until } from "../support/until.ts";
@@ -635,7 +636,7 @@ describe.runIf(chromium !== undefined)("page", { timeout: START_MS }, () => {
       const sign = ["upgrade", "sign", file, "--data-dir", layout.nodeDir(name), "--yes"];
       await until(`${name} has signed`, () => runCommand(sign));
     }
-    const client = await network.client(0);
+    const client = await clientFromNetworkFile(layout.networkFile);
     await until("a handover has adopted them", async () => (await client.rules())?.pending, START_MS / 2);
     await goTo("");
     await tab.see("have signed rules 1.");
