@@ -13,7 +13,7 @@ export interface Batch {
   readonly signed?: BatchSignature;
 }
 
-/** LEASE-14: one signature for the envelopes of a lease that have none of their own. It also proves any part of the batch. */
+/** LEASE-15: one signature for the envelopes of a lease that have none of their own. It also proves any part of the batch. */
 export interface BatchSignature {
   readonly lease: bigint;
   /** The packed hashes of the transactions that were signed. */
@@ -29,7 +29,7 @@ export const NEEDS_OWN_SIGNATURE =
 export const TRANSACTIONS_MAX = 1_024;
 /** The limit on the total length of the envelopes. A longer transaction is submitted on its own. */
 export const BYTES_MAX = 512 * 1024;
-/** LEASE-14: longer data needs its own signature, because only that lets it overdraw a lease (LEASE-9). */
+/** LEASE-15: longer data needs its own signature, because only that lets it overdraw a lease (LEASE-9). */
 export const SIGNED_DATA_BYTES_MAX = 2_048;
 
 const SIGNATURE_BYTES = 64;

@@ -50,7 +50,7 @@ export function usesLease(envelope: Uint8Array): boolean {
   return envelope[0] === LEASED;
 }
 
-/** LEASE-14: fills the place of the signature if the transaction is signed with its batch. No key can make this signature. */
+/** LEASE-15: fills the place of the signature if the transaction is signed with its batch. No key can make this signature. */
 export const SIGNED_IN_BATCH: Uint8Array = new Uint8Array(SIGNATURE_BYTES).fill(0xff);
 
 /** Whether the envelope names a lease, and relies on the signature of its batch. */

@@ -196,7 +196,7 @@ describe("load", () => {
   it.each([
     ["today's software", undefined],
     ["two members of the first release", FIRST_VERSION],
-  ])("LEASE-16: with %s, each transaction of a signed batch is final, and its lease pays once", async (_, older) => {
+  ])("LEASE-17: with %s, each transaction of a signed batch is final, and its lease pays once", async (_, older) => {
     const [seed, namespace] = [new Uint8Array(32).fill(9), NamespaceId(77n)];
     const world = new World({ seed: 7n, config: quickConfig(), validators: [honest, honest, honest, honest] });
     if (older !== undefined) for (const machine of world.machines.slice(2)) machine.versionMax = older;

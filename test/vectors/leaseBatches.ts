@@ -5,7 +5,7 @@ import { leafHashes } from "../../src/base/crypto/merkle.ts";
 import { NamespaceId } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
 
-/** LEASE-14: batches of one and of three transactions, with what their submitter signs. */
+/** LEASE-15: batches of one and of three transactions, with what their submitter signs. */
 export function leaseBatches(genesis: Hash): Readonly<Record<string, unknown>>[] {
   const seed = new Uint8Array(32).fill(7);
   const [lease, namespace, expiryMs] = [3n, NamespaceId(5n), 1_801_440_050_000n];

@@ -3,7 +3,7 @@ import type { BatchSignature } from "../../protocol/Batch.ts";
 import type { NamespaceId } from "../../protocol/scalars.ts";
 import type { LeaseBook } from "./leases.ts";
 
-/** LEASE-14: says which transactions a batch's signature covers. It verifies the signature at most once, and only if it is asked. */
+/** LEASE-15: says which transactions a batch's signature covers. It verifies the signature at most once, and only if it is asked. */
 export class BatchProof {
   readonly #leases: LeaseBook;
   readonly #namespace: NamespaceId;

@@ -96,7 +96,7 @@ export class LeaseBook {
     }
     // Even a late or early submission is checked. Its block may have another time, and the lease would pay for a forgery.
     if (Transaction.isSignedInBatch(transaction.envelope)) {
-      // LEASE-17: header time never goes back, so no block can charge the lease for this any more.
+      // LEASE-18: header time never goes back, so no block can charge the lease for this any more.
       if (use.expiryMs < (this.#newestMs ?? 0n)) return { ok: true, claim: undefined };
       if (opened.data.length > Batch.SIGNED_DATA_BYTES_MAX) {
         const reason = `data of more than ${String(Batch.SIGNED_DATA_BYTES_MAX)} bytes needs its own lease signature`;
@@ -108,7 +108,7 @@ export class LeaseBook {
     return { ok: true, claim: { lease: account.lease, source: account.source, untilMs: use.expiryMs } };
   }
 
-  /** LEASE-14: whether the submitter of a known lease has signed these hashes. */
+  /** LEASE-15: whether the submitter of a known lease has signed these hashes. */
   isBatchSigned(namespace: NamespaceId, signed: Batch.BatchSignature): boolean {
     const lease = this.#accounts.get(signed.lease)?.lease;
     if (lease?.namespace !== namespace) return false;

@@ -110,7 +110,7 @@ export function add(
   const { limits } = pool;
   const key = keyOf(namespace, hash);
   const pending = pool.entries.get(key);
-  // LEASE-16: whoever delivers a transaction first, but without its batch's signature, cannot keep it out of its lease's queue.
+  // LEASE-17: whoever delivers a transaction first, but without its batch's signature, cannot keep it out of its lease's queue.
   const isPromoted = pending?.leasedUntilMs === 0n && leasedUntilMs > 0n;
   if (pending !== undefined && !isPromoted) return { code: "known", hash };
   if (pool.included.has(key)) return { code: "already-included", hash };

@@ -82,7 +82,7 @@ function createPicker(leases: readonly ClientLease[], clock: Clock, options: Lea
   };
 }
 
-/** LEASE-15: this many transactions a second get their own signature, which every node and route accepts. */
+/** LEASE-16: this many transactions a second get their own signature, which every node and route accepts. */
 export const SIGNED_ALONE_PER_SECOND = 50;
 
 export interface LeaseUser extends UseLease {

@@ -77,7 +77,7 @@ describe("a batch", () => {
 });
 
 describe("a batch under a lease", () => {
-  it("LEASE-14: one signature admits any part of it, in any order, and only once", async () => {
+  it("LEASE-15: one signature admits any part of it, in any order, and only once", async () => {
     const node = nodeOf();
     const batch = await lesseeOf().signBatch(namespace, datasOf(MANY));
     expect(batch.envelopes.every(Transaction.isSignedInBatch)).toBe(true);
@@ -89,7 +89,7 @@ describe("a batch under a lease", () => {
     expect(node.mempool.queues.get("lease 3")?.entries.size).toBe(MANY);
   });
 
-  it("LEASE-14: its signature covers no other transaction, and needs the right key and chain", async () => {
+  it("LEASE-15: its signature covers no other transaction, and needs the right key and chain", async () => {
     const lessee = lesseeOf();
     const [first, second] = [
       await lessee.signBatch(namespace, datasOf(MANY)),
@@ -109,7 +109,7 @@ describe("a batch under a lease", () => {
     expect(node.mempool.entries.size).toBe(0);
   });
 
-  it("LEASE-14: long data needs its own signature", async () => {
+  it("LEASE-15: long data needs its own signature", async () => {
     const lengths = [Batch.SIGNED_DATA_BYTES_MAX, Batch.SIGNED_DATA_BYTES_MAX + 1];
     const datas = lengths.map((length) => new Uint8Array(length));
     const batch = await lesseeOf().signBatch(namespace, [...datas, ...datasOf(MANY)]);
@@ -121,7 +121,7 @@ describe("a batch under a lease", () => {
     expect(claims).toEqual([true, false]);
   });
 
-  it("LEASE-15: a light load is signed one by one, and the same data keeps its envelope in any batch", async () => {
+  it("LEASE-16: a light load is signed one by one, and the same data keeps its envelope in any batch", async () => {
     const lessee = lesseeOf();
     const light = await lessee.signBatch(namespace, datasOf(2));
     expect(light.signed).toBeUndefined();
@@ -135,7 +135,7 @@ describe("a batch under a lease", () => {
     expect(use && submit(nodeOf(), Transaction.leased(namespace, data, use), self)).toMatchObject({ lease: 3n });
   });
 
-  it("LEASE-16: without its signature it is ordinary traffic, and moves to its lease when the signature arrives", async () => {
+  it("LEASE-17: without its signature it is ordinary traffic, and moves to its lease when the signature arrives", async () => {
     const node = nodeOf();
     const batch = await lesseeOf().signBatch(namespace, datasOf(MANY));
     const transactions = transactionsOf(batch);
@@ -147,7 +147,7 @@ describe("a batch under a lease", () => {
     expect(node.mempool.bytes).toBe(Batch.bytesOf(batch) + MANY * Mempool.ENTRY_BYTES);
   });
 
-  it("LEASE-17: one of its transactions is accepted alone only once no block can charge for it", async () => {
+  it("LEASE-18: one of its transactions is accepted alone only once no block can charge for it", async () => {
     const node = nodeOf();
     const batch = await lesseeOf().signBatch(namespace, datasOf(MANY));
     submitBatch(node, Batch.part(batch, [0]), self);
