@@ -61,7 +61,7 @@ describe("housekeeping", () => {
     expect(await world.nonce()).toBe(2);
   });
 
-  it("HOUSE-6, HOUSE-7: records an outage, and pays the committee when the layer is back", async () => {
+  it("HOUSE-6, HOUSE-7: records an outage, and pays the committee for the whole days after it", async () => {
     ahead = 0;
     world = await createWorld({ nowMs: () => Date.now() + ahead * 1_000 });
     const { anvil, chain, deployment } = world;
@@ -69,16 +69,28 @@ describe("housekeeping", () => {
     const leases = leasesAt(deployment.book.leases, deployment.deployer);
     const today = BigInt(Math.floor(Date.now() / 1_000 / DAY_SECONDS));
     const key = `0x${"07".repeat(32)}`;
-    await (await leases.lease(1n, key, 10_000n, today + 2n, today + 2n, 10n ** 21n)).wait();
+    await (await leases.lease(1n, key, 10_000n, today + 2n, today + 5n, 10n ** 22n)).wait();
+    const paidBefore = await leases.paidUpTo();
+    const assets = async (): Promise<bigint> => (await deployment.stakeTable.validator(1)).assets;
+    const assetsBefore = await assets();
     chain.grow(2);
-    await world.run();
+    const relayer = await world.run();
     await world.untilPosted(2n);
     await pass(3);
     const last = Header.hash(expectPresent(chain.newest(), "a block").header);
     await until("the outage on L1", async () => (await outages.l1NumberAfter(last)) > 0n);
-    expect(await leases.paidUpTo()).toBe(today);
     chain.grow(1);
-    await until("the committee is paid", async () => (await leases.paidUpTo()) >= today + 2n);
+    await world.untilPosted(3n);
+    // LEASE-12: the days of the outage are refunded, so there is nothing to pay yet.
+    await relayer.rounds();
+    expect(await leases.paidUpTo()).toBe(paidBefore);
+    for (let height = 4n; height <= 7n; height++) {
+      await pass(0.75);
+      chain.grow(1);
+      await world.untilPosted(height);
+    }
+    await until("the committee is paid", async () => (await leases.paidUpTo()) >= today + 5n);
+    expect(await assets()).toBeGreaterThan(assetsBefore);
   });
 
   it("HOUSE-8: settles a slash when no other can raise its penalty", async () => {
@@ -91,7 +103,9 @@ describe("housekeeping", () => {
     await anvil.rpc("anvil_impersonateAccount", [slasher]);
     await anvil.rpc("anvil_setBalance", [slasher, "0xde0b6b3a7640000"]);
     const data = deployment.stakeTable.interface.encodeFunctionData("slash", [keyHash(key), deployment.book.token]);
-    await anvil.rpc("eth_sendTransaction", [{ from: slasher, to: deployment.book.stakeTable, data }]);
+    const hash = await anvil.rpc("eth_sendTransaction", [{ from: slasher, to: deployment.book.stakeTable, data }]);
+    // On a busy machine, the block could otherwise be mined after the clock has moved.
+    await until("the slash is mined", () => anvil.provider.getTransactionReceipt(String(hash)));
     await pass(20);
     await anvil.mine(2);
     const relayer = await world.run();
