@@ -1,6 +1,7 @@
 import { z } from "zod";
 
 import { canonicalJson } from "../base/codec/canonicalJson.ts";
+import { hexText } from "../base/codec/schemas.ts";
 import { keccakHash, type Hash } from "../base/crypto/hash.ts";
 import { SEATS_MAX } from "./Committee.ts";
 
@@ -51,7 +52,11 @@ const limitsSchema = z.strictObject({
   payloadBytesMax: positive.max(LIMITS_MAX.payloadBytesMax),
 });
 
-const hashText = z.string().regex(/^0x[0-9a-f]{64}$/, "expected 0x and 64 lower-case hexadecimal digits, in quotes");
+const hashText = hexText({
+  bytes: 32,
+  isLowerCase: true,
+  message: "expected 0x and 64 lower-case hexadecimal digits, in quotes",
+});
 
 const l1FinalitySchema = z.discriminatedUnion("mode", [
   z.strictObject({ mode: z.literal("finalized") }),

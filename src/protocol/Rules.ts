@@ -3,6 +3,7 @@ import { z } from "zod";
 import { codec } from "../base/codec/codec.ts";
 import { fromHex, toHex, type Hex } from "../base/codec/hex.ts";
 import type { Reader } from "../base/codec/reader.ts";
+import { hexText } from "../base/codec/schemas.ts";
 import type { Writer } from "../base/codec/writer.ts";
 import { keccakHash, type Hash } from "../base/crypto/hash.ts";
 import * as ClusterConfig from "./ClusterConfig.ts";
@@ -67,10 +68,9 @@ export interface Rules extends Settings {
   readonly extension: Uint8Array;
 }
 
-const address = z
-  .string()
-  .regex(/^0x[0-9a-fA-F]{40}$/, "expected 0x and 40 hexadecimal digits, in quotes")
-  .describe("the contract's address");
+const address = hexText({ bytes: ADDRESS_BYTES, message: "expected 0x and 40 hexadecimal digits, in quotes" }).describe(
+  "the contract's address",
+);
 const { shape } = ClusterConfig.schema;
 
 /** A rules file. It states every setting, so that the same file always gives the same hash. */

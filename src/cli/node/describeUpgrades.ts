@@ -1,4 +1,5 @@
-import { ruleChanges, ruleDate } from "../../protocol/api/ruleChanges.ts";
+import { ruleDate } from "../../node/health/ruleDate.ts";
+import { ruleChanges } from "../../protocol/api/ruleChanges.ts";
 import type { UpgradeStatus } from "../../protocol/api/upgrades.ts";
 import type { Versions } from "../../protocol/api/upgradeViews.ts";
 import * as Rules from "../../protocol/Rules.ts";

@@ -5,7 +5,7 @@ import { doubtAboutNumber } from "../../base/config/numbers.ts";
 import { readTextFile } from "../../base/config/textFile.ts";
 import { parseYamlDocument } from "../../base/config/yamlDocument.ts";
 import { ConfigError } from "../../base/runtime/configError.ts";
-import { ruleDate } from "../../protocol/api/ruleChanges.ts";
+import { ruleDate } from "../../node/health/ruleDate.ts";
 import * as Rules from "../../protocol/Rules.ts";
 
 /** Reads a rules file. Doubtful numbers are refused, because a signature cannot be taken back. Throws `ConfigError`. */

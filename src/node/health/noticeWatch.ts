@@ -1,8 +1,8 @@
 import type { CancelTimer, Clock } from "../../base/runtime/clock.ts";
 import type { Logger } from "../../base/runtime/logger.ts";
 import { NO_NOTICES, type Notices } from "../../l1/staking/notices.ts";
-import { ruleDate } from "../../protocol/api/ruleChanges.ts";
 import type { Height } from "../../protocol/scalars.ts";
+import { ruleDate } from "./ruleDate.ts";
 
 /** An operator has a week to answer, and providers charge for each request. */
 export const NOTICES_MS = 300_000;

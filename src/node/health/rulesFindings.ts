@@ -1,6 +1,6 @@
-import { ruleDate } from "../../protocol/api/ruleChanges.ts";
 import type { UpgradeStatus } from "../../protocol/api/upgrades.ts";
 import type { Finding } from "./problems.ts";
+import { ruleDate } from "./ruleDate.ts";
 
 /** UPGRADE-12: what the rules mean for this node's health. */
 

@@ -30,9 +30,3 @@ function settingsOf(of: Rules.Rules): ReadonlyMap<string, string> {
   if (of.extension.length > 0) settings.set("extension", toHex(of.extension));
   return settings;
 }
-
-/** Rules may name a time that `Date` cannot hold. */
-export function ruleDate(ms: number): string {
-  const date = new Date(ms);
-  return Number.isNaN(date.getTime()) ? "the end of the calendar" : date.toISOString().replace(/\.\d+Z$/, "Z");
-}

@@ -23,7 +23,7 @@ it("API-4: a running gateway follows the limits in force, for stated and chunked
       headers: { "content-type": "application/octet-stream" },
       body: isChunked ? Readable.from([data]) : data,
       duplex: "half",
-    } as RequestInit);
+    });
     return ((await response.json()) as { code?: string }).code ?? "accepted";
   };
   const outcomes = async (bytes: number) => [await submit(bytes, false), await submit(bytes, true)];
