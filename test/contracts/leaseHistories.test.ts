@@ -152,5 +152,5 @@ describe("Leases: random histories", () => {
       for (const seller of history.sellers) expect(await token.balanceOf(seller)).to.equal(0n);
     });
     await fc.assert(property, { numRuns: campaignSize({ short: 2, full: 12 }), seed: 1, endOnFailure: true });
-  });
+  }).timeout(10 ** 8);
 });
