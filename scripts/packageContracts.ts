@@ -29,7 +29,7 @@ export interface Contract {
 
 export interface Contracts {
   readonly contracts: readonly Contract[];
-  /** What `crema deploy sources` gives to block explorers, by id. Contracts with other compiler settings have their own. */
+  /** What `crema deploy sources` gives to block explorers, by id. Each contract has its own. */
   readonly buildInfos: ReadonlyMap<string, { readonly solcLongVersion: string; readonly input: object }>;
 }
 
@@ -58,34 +58,43 @@ export function describeContracts(): Contracts {
   const remappings = [`project/:${OPEN_ZEPPELIN}/=${library}`];
 
   const paths = globSync("contracts/{,examples/}*.sol", { cwd: ROOT }).sort();
-  const sources = new Map(paths.map((path) => [`project/${path}`, { content: read(path) }]));
+  const solcLongVersion = solc.version().replace(/\.Emscripten.*/, "");
+  const buildInfos = new Map<string, { solcLongVersion: string; input: object }>();
+  const contracts = paths.map((sourceName) => {
+    const [contractName, inputSourceName] = [basename(sourceName, ".sol"), `project/${sourceName}`];
+    const { settings } = overrides[sourceName] ?? compilers[0];
+    const { input, output } = analyse(solc, sourceName, { ...settings, remappings }, library);
+    const abi = output.contracts[inputSourceName]?.[contractName]?.abi;
+    if (abi === undefined) throw new Error(`${sourceName} has no contract named ${contractName}`);
+    const buildInfoId = id(sourceName).slice(2, 10);
+    buildInfos.set(buildInfoId, { solcLongVersion, input });
+    return { contractName, sourceName, inputSourceName, abi, buildInfoId };
+  });
+  return { contracts, buildInfos };
+}
+
+/** Returns the ABIs in a file, and an input with only that file and its imports. `library` is the name of OpenZeppelin's folder. */
+function analyse(
+  solc: Solc,
+  path: string,
+  settings: object,
+  library: string,
+): { readonly input: object; readonly output: z.infer<typeof outputSchema> } {
+  const sources = new Map([[`project/${path}`, { content: read(path) }]]);
   const load = (name: string): { contents: string } => {
     const content = read(name.replace(library, `node_modules/${OPEN_ZEPPELIN}/`).replace(/^project\//, ""));
     sources.set(name, { content });
     return { contents: content };
   };
-  const inputFor = (outputs: readonly string[], { settings } = compilers[0]): object => ({
+  const inputFor = (outputs: readonly string[]): object => ({
     language: "Solidity",
-    settings: { ...settings, remappings, outputSelection: { "*": { "*": outputs } } },
+    settings: { ...settings, outputSelection: { "*": { "*": outputs } } },
     sources: Object.fromEntries(sources),
   });
   const output = outputSchema.parse(JSON.parse(solc.compile(JSON.stringify(inputFor(["abi"])), { import: load })));
   const errors = output.errors.filter(({ severity }) => severity === "error");
   if (errors.length > 0) throw new Error(errors.map(({ formattedMessage }) => formattedMessage).join("\n"));
-
-  const solcLongVersion = solc.version().replace(/\.Emscripten.*/, "");
-  const buildInfos = new Map<string, { solcLongVersion: string; input: object }>();
-  const contracts = paths.map((sourceName) => {
-    const [contractName, inputSourceName] = [basename(sourceName, ".sol"), `project/${sourceName}`];
-    const abi = output.contracts[inputSourceName]?.[contractName]?.abi;
-    if (abi === undefined) throw new Error(`${sourceName} has no contract named ${contractName}`);
-    const compiler = overrides[sourceName] ?? compilers[0];
-    const buildInfoId = id(JSON.stringify(compiler)).slice(2, 10);
-    const input = inputFor(["abi", "evm.bytecode", "evm.deployedBytecode"], compiler);
-    buildInfos.set(buildInfoId, { solcLongVersion, input });
-    return { contractName, sourceName, inputSourceName, abi, buildInfoId };
-  });
-  return { contracts, buildInfos };
+  return { input: inputFor(["abi", "evm.bytecode", "evm.deployedBytecode"]), output };
 }
 
 /** Writes the contracts' types for ethers where Hardhat would, from files that have their ABIs. */

@@ -104,7 +104,8 @@ export type VerificationFault =
   | { readonly code: "epoch-too-old"; readonly epoch: Epoch }
   | { readonly code: "no-handover"; readonly epoch: Epoch }
   | { readonly code: "header-from-future"; readonly height: Height; readonly timestamp: bigint; readonly now: bigint }
-  | { readonly code: "not-the-parent" | "not-a-handover"; readonly height: Height }
+  | { readonly code: "not-the-parent"; readonly height: Height }
+  | { readonly code: "not-a-handover"; readonly height: Height }
   /** The cluster config has another genesis hash. */
   | { readonly code: "false-cluster"; readonly given: Hash; readonly expected: Hash }
   | { readonly code: "gap"; readonly expected: Height; readonly given: Height }
