@@ -57,7 +57,9 @@ export class Network {
   /** Deploys the contracts, seats these stakes, and posts one block. Released contracts get further leases number 1. */
   static async start(stakes: readonly bigint[] = Array<bigint>(4).fill(2_500_000n), release: Release = "current") {
     const settings = { minFirstStake: 10_000_000n * TOKENS };
-    const world = await deployWorld(await createChain(), settings, "DevelopmentToken", release);
+    // The first block comes at the next noon, and the client counts as down if that is more than a day after its deployment.
+    const initialDate = new Date(new Date().setUTCHours(22, 0, 0, 0));
+    const world = await deployWorld(await createChain({ initialDate }), settings, "DevelopmentToken", release);
     const { ethers, stakeTable, lightClient, token } = world;
     const args = [stakeTable.target, lightClient.target, CAPACITY, PRICE] as const;
     const { target } = await (release === "current"
