@@ -25,7 +25,7 @@ const NAMES = CONTRACTS.filter((name) => name !== "DevelopmentToken");
 const pathOf = (name: ContractName): string => `contracts/${name}.sol`;
 const read = (path: string): string => readFileSync(join(ROOT, path.replace(/^@/, "node_modules/@")), "utf8");
 
-/** The compiler resolves inherited comments. It is asked for no code, so this takes only seconds. */
+/** The compiler resolves inherited comments. It generates no bytecode, so this takes only seconds. */
 function readComments(): z.infer<typeof output>["contracts"] {
   const solc = z.custom<Solc>().parse(createRequire(import.meta.url)("solc"));
   const input = JSON.stringify({
