@@ -5,7 +5,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-/** Compiles `kernels.c` into `kernelsBinary.ts`. The binary is text in a module, so that every bundler carries it along. */
+/**
+ * Compiles `kernels.c` twice. The WebAssembly becomes text in `kernelsBinary.ts`, so that every bundler carries it along. The addon
+ * for Linux on x86-64 is a file beside it. Any machine with the compiler can build both.
+ */
 
 const FOLDER = fileURLToPath(new URL("../src/base/crypto/", import.meta.url));
 /** Another version would produce other bytes. */
@@ -19,12 +22,27 @@ const LINK = [
   // The memory is 9 MiB and cannot grow. Pages that are never touched cost nothing.
   "-Wl,--initial-memory=9437184,--max-memory=9437184",
 ];
+const ADDON = "kernels-linux-x64.node";
+const NATIVE = [
+  "--target=x86_64-linux-gnu",
+  "-O3",
+  "-fPIC",
+  "-fvisibility=hidden",
+  "-ffreestanding",
+  "-Wall",
+  "-Werror",
+];
+const AVX2 = ["-mavx2", "-mbmi", "-mbmi2"];
+/** The addon names no C library, so it loads with glibc and with musl. */
+const NATIVE_LINK = ["-shared", "-nostdlib", "-fuse-ld=lld", "-Wl,--strip-all,--build-id=none,-z,noexecstack,-z,now"];
+const SOURCES = ["kernels.h", "kernels.c", "kernelsAddon.c"];
 
-/** Ties a binary to the source and the flags, so that a test can notice a stale one without a compiler. */
+/** Ties the binaries to the sources and the flags, so that a test can notice a stale one without a compiler. */
 export function fingerprintOf(base64: string): string {
-  const source = readFileSync(join(FOLDER, "kernels.c"), "utf8").replaceAll("\r", "");
+  const sources = SOURCES.map((name) => readFileSync(join(FOLDER, name), "utf8").replaceAll("\r", ""));
   return createHash("sha256")
-    .update(JSON.stringify([COMPILER, COMPILE, LINK, source, base64]))
+    .update(JSON.stringify([COMPILER, COMPILE, LINK, NATIVE, AVX2, NATIVE_LINK, sources, base64]))
+    .update(readFileSync(join(FOLDER, ADDON)))
     .digest("hex");
 }
 
@@ -35,12 +53,17 @@ function runCompiler(args: readonly string[]): void {
   throw new Error(`The kernels did not compile. They need the packages clang-14 and lld-14.\n${cause}`);
 }
 
+/** Writes the addon, and returns the WebAssembly. */
 function compile(): string {
   const folder = mkdtempSync(join(tmpdir(), "crema-kernels-"));
   try {
     const [object, binary] = [join(folder, "kernels.o"), join(folder, "kernels.wasm")];
     runCompiler([...COMPILE, "kernels.c", "-o", object]);
     runCompiler([...LINK, object, "-o", binary]);
+    const [native, glue] = [join(folder, "native.o"), join(folder, "glue.o")];
+    runCompiler([...NATIVE, ...AVX2, "-c", "kernels.c", "-o", native]);
+    runCompiler([...NATIVE, "-c", "kernelsAddon.c", "-o", glue]);
+    runCompiler([...NATIVE, ...NATIVE_LINK, native, glue, "-o", ADDON]);
     return readFileSync(binary, "base64");
   } finally {
     rmSync(folder, { recursive: true });

@@ -37,6 +37,7 @@ const PEERS = { "@openzeppelin/contracts": "^5.7.0" };
 const COPIED = [
   "page/dist/index.html",
   "page/dist/wallet.html",
+  "src/base/crypto/kernels-linux-x64.node",
   "docs/runbook",
   "contracts/compiled",
   "deploy/cluster.yaml",

@@ -5,6 +5,7 @@ import { pathToFileURL } from "node:url";
 
 import type * as BlsNative from "../../src/base/crypto/blsNative.ts";
 import type { Hash } from "../../src/base/crypto/hash.ts";
+import { preferNativeKernels } from "../../src/base/crypto/kernelsNative.ts";
 import { tuneHeapForPayloads } from "../../src/base/program/heap.ts";
 import type * as Clock from "../../src/base/runtime/clock.ts";
 import type * as Logger from "../../src/base/runtime/logger.ts";
@@ -40,7 +41,10 @@ export type Report =
 
 const [setup] = (await once(process, "message")) as [Setup];
 const { release, directory, config, domain, committee, secret, versions } = setup;
-if (release === undefined) tuneHeapForPayloads();
+if (release === undefined) {
+  tuneHeapForPayloads();
+  preferNativeKernels();
+}
 
 async function load<Module>(path: string, inRelease: string): Promise<Module> {
   const file = release === undefined ? join(import.meta.dirname, "../../src", path) : join(release, "src", inRelease);

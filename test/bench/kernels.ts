@@ -5,6 +5,7 @@ import { Command } from "commander";
 
 import { keccak256 } from "../../src/base/crypto/hash.ts";
 import { kernels } from "../../src/base/crypto/kernels.ts";
+import { preferNativeKernels } from "../../src/base/crypto/kernelsNative.ts";
 import * as Merkle from "../../src/base/crypto/merkle.ts";
 import { completeShards, encodeParity } from "../../src/protocol/dispersal/reedSolomon.ts";
 
@@ -13,7 +14,12 @@ const LEAVES = 4_000;
 const ROUNDS = 5;
 const CALLS = 10;
 
-new Command("kernels").option("--json", "print JSON, which is also the default").parse();
+const { portable = false } = new Command("kernels")
+  .option("--json", "print JSON, which is also the default")
+  .option("--portable", "use WebAssembly, as the SDK does")
+  .parse()
+  .opts<{ portable?: boolean }>();
+if (!portable) preferNativeKernels();
 
 /** The CPU time of one call in microseconds, divided by `per`. */
 function cpuTime(per: number, work: () => unknown): number {
@@ -45,6 +51,7 @@ const leaves = Merkle.leafHashes(short);
 console.log(
   JSON.stringify({
     hasKernels: kernels !== undefined,
+    kind: kernels?.kind,
     keccakMsPerMb: {
       singly: cpuTime(1_000, () => long.map((input) => keccak256(input))),
       together: cpuTime(1_000, () => Merkle.leafHashes(long)),

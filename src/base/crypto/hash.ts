@@ -51,7 +51,7 @@ export function packHashes(hashes: readonly Hash[]): Uint8Array {
 
 export const ZERO_HASH: Hash = toHash(`0x${"00".repeat(32)}`);
 
-/** A single input at least this long goes to OpenSSL, because it cannot fill the lanes of the kernels. */
+/** A single input at least this long goes to OpenSSL rather than WebAssembly, because it cannot fill the lanes. */
 const NATIVE_BYTES_MIN = 2_048;
 const native = nativeKeccak();
 
@@ -74,7 +74,8 @@ function nativeKeccak(): Incremental | undefined {
 export function keccak256(...parts: readonly Uint8Array[]): Uint8Array {
   let length = 0;
   for (const part of parts) length += part.length;
-  const kernelBytesMax = native === undefined ? KERNEL_INPUT_BYTES_MAX : NATIVE_BYTES_MIN - 1;
+  const kernelBytesMax =
+    native === undefined || kernels?.kind === "avx2" ? KERNEL_INPUT_BYTES_MAX : NATIVE_BYTES_MIN - 1;
   if (kernels !== undefined && length <= kernelBytesMax) return kernels.hashOne(parts);
   return native?.(parts) ?? keccak256Portable(concatBytes(...parts));
 }

@@ -1,15 +1,22 @@
-// Keccak-256 of two inputs at a time, and matrix products over GF(2^8), for WebAssembly with 128-bit SIMD.
-// Nothing here allocates. kernels.ts lays out the memory and checks all lengths. Rebuild with `npm run build:kernels`.
-#include <stddef.h>
-#include <stdint.h>
-#include <wasm_simd128.h>
+// Keccak-256 of several inputs at a time, and matrix products over GF(2^8). It is compiled to WebAssembly with 128-bit SIMD,
+// and for x86-64 with AVX2. Nothing here allocates. kernels.ts lays out the memory. Rebuild with `npm run build:kernels`.
+#include "kernels.h"
 
+#ifdef __wasm__
 #define EXPORT(name) __attribute__((export_name(#name))) void name
 #define LANES 2
+#define SHUFFLE __builtin_wasm_swizzle_i8x16
+#else
+#define EXPORT(name) void name
+#define LANES 4
+#define SHUFFLE __builtin_ia32_pshufb128
+#endif
 #define RATE 136
 #define NO_PREFIX (-1)
 
-typedef uint64_t Lanes __attribute__((vector_size(16)));
+typedef uint64_t Lanes __attribute__((vector_size(8 * LANES)));
+typedef uint8_t Bytes __attribute__((vector_size(16), aligned(1), may_alias));
+typedef uint64_t Halves __attribute__((vector_size(16)));
 typedef uint64_t Word __attribute__((aligned(1), may_alias));
 typedef struct {
   const uint8_t *bytes;
@@ -84,31 +91,42 @@ EXPORT(hashOne)(const uint8_t *bytes, size_t length, uint8_t *out) {
 }
 
 // Hashes each input after the prefix. A lane that has finished takes the next input, so lengths may differ.
-EXPORT(hashMany)(const Input *inputs, size_t count, int prefix, uint8_t *out) {
+EXPORT(hashMany)(const uint8_t *memory, const Span *spans, size_t count, int prefix, uint8_t *out) {
   Lanes state[25] = {0};
-  uint8_t spare[LANES][RATE];
-  size_t job[LANES] = {0, 1}, at[LANES] = {0, 0}, next = LANES;
-  while (job[0] < count && job[1] < count) {
-    const Word *first = block_of(inputs[job[0]], prefix, at[0], spare[0]);
-    const Word *second = block_of(inputs[job[1]], prefix, at[1], spare[1]);
-    for (int w = 0; w < RATE / 8; w++) state[w] ^= (Lanes){first[w], second[w]};
+  uint8_t spare[LANES][RATE] = {0};
+  size_t job[LANES], at[LANES] = {0}, next = LANES, left = count;
+  for (int l = 0; l < LANES; l++) job[l] = l;
+#define INPUT(l) ((Input){memory + spans[job[l]].start, spans[job[l]].length})
+  // Two busy lanes are already faster than plain words.
+  while (left > 1) {
+    const Word *block[LANES];
+    for (int l = 0; l < LANES; l++) {
+      block[l] = job[l] < count ? block_of(INPUT(l), prefix, at[l], spare[l]) : (const Word *)spare[l];
+    }
+    for (int w = 0; w < RATE / 8; w++) {
+      Lanes words;
+      for (int l = 0; l < LANES; l++) words[l] = block[l][w];
+      state[w] ^= words;
+    }
     permute_lanes(state);
     Lanes keep = ~(Lanes){0};
+    size_t before = left;
     for (int l = 0; l < LANES; l++) {
       at[l] += RATE;
-      if (has_block(inputs[job[l]], prefix, at[l])) continue;
+      if (job[l] >= count || has_block(INPUT(l), prefix, at[l])) continue;
       for (int w = 0; w < 4; w++) ((Word *)(out + 32 * job[l]))[w] = state[w][l];
       keep[l] = 0;
       at[l] = 0;
       job[l] = next++;
+      left--;
     }
-    if (!keep[0] || !keep[1]) for (int w = 0; w < 25; w++) state[w] &= keep;
+    if (left < before) for (int w = 0; w < 25; w++) state[w] &= keep;
   }
   for (int l = 0; l < LANES; l++) {
     if (job[l] >= count) continue;
     uint64_t one[25];
     for (int w = 0; w < 25; w++) one[w] = state[w][l];
-    finish(one, inputs[job[l]], prefix, at[l], out + 32 * job[l]);
+    finish(one, INPUT(l), prefix, at[l], out + 32 * job[l]);
   }
 }
 
@@ -132,20 +150,19 @@ static void prepare_nibbles(void) {
 
 // Output r is the sum over c of matrix[r][c] times input c. Both lie `stride` bytes apart, which is a multiple of 64.
 EXPORT(multiply)(const uint8_t *matrix, size_t rows, size_t columns, const uint8_t *in, uint8_t *out, size_t stride) {
-  if (!nibbles[1][1]) prepare_nibbles();
-  const v128_t mask = wasm_i8x16_splat(15);
+  if (!nibbles[255][31]) prepare_nibbles();
   for (size_t at = 0; at < stride; at += 64) {
     for (size_t r = 0; r < rows; r++) {
-      v128_t sum[4] = {0};
+      Bytes sum[4] = {0};
       for (size_t c = 0; c < columns; c++) {
         const uint8_t *table = nibbles[matrix[r * columns + c]];
-        const v128_t low = wasm_v128_load(table), high = wasm_v128_load(table + 16);
+        const Bytes low = *(const Bytes *)table, high = *(const Bytes *)(table + 16);
         for (int i = 0; i < 4; i++) {
-          const v128_t x = wasm_v128_load(in + c * stride + at + 16 * i);
-          sum[i] ^= wasm_i8x16_swizzle(low, x & mask) ^ wasm_i8x16_swizzle(high, wasm_u64x2_shr(x, 4) & mask);
+          const Bytes x = *(const Bytes *)(in + c * stride + at + 16 * i);
+          sum[i] ^= (Bytes)SHUFFLE(low, x & 15) ^ (Bytes)SHUFFLE(high, (Bytes)((Halves)x >> 4) & 15);
         }
       }
-      for (int i = 0; i < 4; i++) wasm_v128_store(out + r * stride + at + 16 * i, sum[i]);
+      for (int i = 0; i < 4; i++) *(Bytes *)(out + r * stride + at + 16 * i) = sum[i];
     }
   }
 }

@@ -2,12 +2,26 @@ import { assert } from "../runtime/assert.ts";
 import { KERNELS_BASE64 } from "./kernelsBinary.ts";
 
 /** The functions of `kernels.c`. Their memory has a fixed size, so long work passes through it in pieces. */
-interface Exports {
+export interface KernelFunctions {
+  hashOne(bytes: number, length: number, out: number): void;
+  /** `base` is always 0. */
+  hashMany(base: number, inputs: number, count: number, prefix: number, out: number): void;
+  multiply(matrix: number, rows: number, columns: number, inputs: number, out: number, stride: number): void;
+}
+
+/** What tells one build of `kernels.c` from the other. */
+export interface KernelBuild {
+  readonly kind: "webassembly" | "avx2";
+  /** How many inputs it hashes at a time. */
+  readonly lanes: number;
+  readonly memory: ArrayBuffer;
+  /** The memory below this belongs to the compiled code. */
+  readonly reservedBytes: number;
+}
+
+interface Exports extends KernelFunctions {
   readonly memory: { readonly buffer: ArrayBuffer };
   readonly __heap_base: { readonly value: number };
-  hashOne(bytes: number, length: number, out: number): void;
-  hashMany(inputs: number, count: number, prefix: number, out: number): void;
-  multiply(matrix: number, rows: number, columns: number, inputs: number, out: number, stride: number): void;
 }
 
 /** TypeScript declares WebAssembly only together with the DOM. */
@@ -16,7 +30,7 @@ declare const WebAssembly: {
   readonly Instance: new (module: object) => { readonly exports: Exports };
 };
 
-/** The longest input that the kernels hash. Two of them fit the memory, which fills both lanes. */
+/** The longest input that the kernels hash. The memory has room for one in each lane. */
 export const KERNEL_INPUT_BYTES_MAX = 4 * 1024 * 1024;
 /** The most inputs in one piece. */
 export const PIECE_INPUTS_MAX = 1_024;
@@ -29,21 +43,28 @@ const TABLES_BYTES = 64 * 1024;
 const NO_PREFIX = -1;
 
 export class Kernels {
-  readonly #exports: Exports;
+  readonly kind: KernelBuild["kind"];
+  readonly #lanes: number;
+  readonly #exports: KernelFunctions;
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
   readonly #tables: number;
   readonly #addresses: number;
   readonly #data: number;
 
-  constructor(exports: Exports) {
+  constructor(exports: KernelFunctions, { kind, lanes, memory, reservedBytes }: KernelBuild) {
+    this.kind = kind;
+    this.#lanes = lanes;
     this.#exports = exports;
-    this.#bytes = new Uint8Array(exports.memory.buffer);
-    this.#view = new DataView(exports.memory.buffer);
-    this.#tables = 64 * Math.ceil(exports.__heap_base.value / 64);
+    this.#bytes = new Uint8Array(memory);
+    this.#view = new DataView(memory);
+    this.#tables = 64 * Math.ceil(reservedBytes / 64);
     this.#addresses = this.#tables + 32 * PIECE_INPUTS_MAX;
     this.#data = this.#tables + TABLES_BYTES;
-    assert(this.#data + PIECE_BYTES + 2 * KERNEL_INPUT_BYTES_MAX <= this.#bytes.length, "a piece must fit the memory");
+    assert(
+      this.#data + PIECE_BYTES + lanes * KERNEL_INPUT_BYTES_MAX <= this.#bytes.length,
+      "a piece must fit the memory",
+    );
   }
 
   /** keccak-256 of parts that are at most `KERNEL_INPUT_BYTES_MAX` long together. */
@@ -67,7 +88,7 @@ export class Kernels {
       this.#bytes.set(input, end);
       this.#address(count++, end, input.length);
       end += input.length;
-      const isFull = count === PIECE_INPUTS_MAX || (count % 2 === 0 && end - this.#data >= PIECE_BYTES);
+      const isFull = count === PIECE_INPUTS_MAX || (count % this.#lanes === 0 && end - this.#data >= PIECE_BYTES);
       if (!isFull && done + count < inputs.length) continue;
       packed.set(this.#hashPiece(count, prefix), 32 * done);
       done += count;
@@ -116,7 +137,7 @@ export class Kernels {
   }
 
   #hashPiece(count: number, prefix: number): Uint8Array {
-    this.#exports.hashMany(this.#addresses, count, prefix, this.#tables);
+    this.#exports.hashMany(0, this.#addresses, count, prefix, this.#tables);
     return this.#bytes.subarray(this.#tables, this.#tables + 32 * count);
   }
 }
@@ -127,10 +148,17 @@ export function loadKernels(base64: string): Kernels | undefined {
   if (base64 === "") return undefined;
   try {
     const binary = Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
-    return new Kernels(new WebAssembly.Instance(new WebAssembly.Module(binary)).exports);
+    const { exports } = new WebAssembly.Instance(new WebAssembly.Module(binary));
+    const [memory, reservedBytes] = [exports.memory.buffer, exports.__heap_base.value];
+    return new Kernels(exports, { kind: "webassembly", lanes: 2, memory, reservedBytes });
   } catch {
     return undefined;
   }
 }
 
-export const kernels: Kernels | undefined = loadKernels(KERNELS_BASE64);
+export let kernels: Kernels | undefined = loadKernels(KERNELS_BASE64);
+
+/** Switches the whole process to another build. All builds give the same bytes. */
+export function useKernels(other: Kernels | undefined): void {
+  kernels = other;
+}

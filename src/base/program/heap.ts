@@ -1,7 +1,13 @@
-import { setFlagsFromString } from "node:v8";
+import { getHeapStatistics, setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
+
+import { setBackgroundTimer } from "../runtime/backgroundTimer.ts";
 
 /** The version of Node that the flag was measured on. Older ones lack it. */
 const NODE_MAJOR = "26";
+/** A full collection stops the thread, so the process asks for one at most this often, and only if it is worth it. */
+export const COLLECT_MS = 30_000;
+export const GROWTH_BYTES_MIN = 24 * 1024 * 1024;
 
 /**
  * Payloads live outside the heap, and by default V8 answers every 64 MB of them with a full collection. This makes them count
@@ -10,4 +16,45 @@ const NODE_MAJOR = "26";
 export function tuneHeapForPayloads(): void {
   if (process.versions.node.split(".")[0] !== NODE_MAJOR) return;
   setFlagsFromString("--external-memory-accounted-in-global-limit");
+}
+
+export interface Heap {
+  usedBytes(): number;
+  collect(): void;
+}
+
+function ownHeap(): Heap {
+  let collect: unknown;
+  return {
+    usedBytes: () => {
+      const { used_heap_size: inside, external_memory: outside } = getHeapStatistics();
+      return inside + outside;
+    },
+    collect: () => {
+      if (collect === undefined) {
+        setFlagsFromString("--expose-gc");
+        collect = runInNewContext("gc");
+        // With other flags, V8 would reject its cache of compiled code.
+        setFlagsFromString("--no-expose-gc");
+      }
+      if (typeof collect === "function") Reflect.apply(collect, undefined, []);
+    },
+  };
+}
+
+/**
+ * Keeps the memory of a node or gateway level. The heap's limit is high so that a heavy load causes few collections. Under a steady
+ * load, garbage would then pile up for minutes, to several times the live data.
+ */
+export function collectRegularly(heap = ownHeap()): void {
+  let lowestBytes = Infinity;
+  const look = (): void => {
+    if (heap.usedBytes() - lowestBytes >= GROWTH_BYTES_MIN) {
+      heap.collect();
+      lowestBytes = Infinity;
+    }
+    lowestBytes = Math.min(lowestBytes, heap.usedBytes());
+    setBackgroundTimer(COLLECT_MS, look);
+  };
+  look();
 }

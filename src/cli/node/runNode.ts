@@ -1,4 +1,6 @@
+import { preferNativeKernels } from "../../base/crypto/kernelsNative.ts";
 import { exitNow, setExitCode } from "../../base/program/exit.ts";
+import { collectRegularly } from "../../base/program/heap.ts";
 import { sourcesOf, type Flags } from "../../base/program/options.ts";
 import { runUntilStopped } from "../../base/program/service.ts";
 import { systemClock } from "../../base/runtime/clock.ts";
@@ -11,6 +13,8 @@ import { readNodeConfig } from "../../node/setup/nodeConfig.ts";
 /** Runs a node until it is stopped. If the node fails, the exit code says whether a restart can help. */
 export async function runNode(options: Flags, role: "validator" | "observer"): Promise<void> {
   const config = readNodeConfig(sourcesOf(options));
+  preferNativeKernels();
+  collectRegularly();
   await runUntilStopped(undefined, config.logLevel, async (logger, signal) => {
     const fault = Promise.withResolvers<Error>();
     const node = createNode(config, role, { clock: systemClock, random: systemRandom, logger, onFatal: fault.resolve });

@@ -1,6 +1,8 @@
 import type { Duplex } from "node:stream";
 
+import { preferNativeKernels } from "../../base/crypto/kernelsNative.ts";
 import { exitNow } from "../../base/program/exit.ts";
+import { collectRegularly } from "../../base/program/heap.ts";
 import { ignoreSignals, STOP_SIGNALS } from "../../base/program/signals.ts";
 import { systemClock } from "../../base/runtime/clock.ts";
 import { ConfigError } from "../../base/runtime/configError.ts";
@@ -19,6 +21,8 @@ const CLOSE_MS = 2_000;
 /** Serves until the channel to the node closes. On error, the process exits with status 1 and the node restarts it. */
 export async function runGateway(stream: Duplex): Promise<void> {
   ignoreSignals(STOP_SIGNALS);
+  preferNativeKernels();
+  collectRegularly();
   const ended = new Promise<void>((resolve) => {
     stream.on("error", () => undefined);
     stream.on("close", resolve);

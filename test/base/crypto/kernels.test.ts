@@ -1,19 +1,30 @@
 import { createHash } from "node:crypto";
+import { existsSync, readFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
 
 import fc from "fast-check";
-import { afterEach, describe, expect, it, vi } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
 
 import { fingerprintOf } from "../../../scripts/kernels.ts";
 import { concatBytes, toHex } from "../../../src/base/codec/hex.ts";
 import { keccak256, keccak256Many, keccak256Portable } from "../../../src/base/crypto/hash.ts";
-import { KERNEL_INPUT_BYTES_MAX, kernels, loadKernels, PIECE_INPUTS_MAX } from "../../../src/base/crypto/kernels.ts";
+import {
+  KERNEL_INPUT_BYTES_MAX,
+  kernels,
+  loadKernels,
+  PIECE_INPUTS_MAX,
+  useKernels,
+} from "../../../src/base/crypto/kernels.ts";
 import { KERNELS_BASE64, KERNELS_FINGERPRINT } from "../../../src/base/crypto/kernelsBinary.ts";
+import { loadNativeKernels, preferNativeKernels } from "../../../src/base/crypto/kernelsNative.ts";
 import * as Merkle from "../../../src/base/crypto/merkle.ts";
 import { multiplyPlainly } from "../../../src/protocol/dispersal/reedSolomon.ts";
 
 const noise = (length: number, seed: number): Uint8Array =>
   new Uint8Array(createHash("shake128", { outputLength: length }).update(String(seed)).digest());
 const hexOf = (parts: readonly Uint8Array[]): string => toHex(concatBytes(...parts));
+const [portable, native] = [kernels, loadNativeKernels()];
+const hasAvx2 = existsSync("/proc/cpuinfo") && / avx2 .*bmi2/.test(readFileSync("/proc/cpuinfo", "utf8"));
 
 afterEach(() => {
   vi.unstubAllGlobals();
@@ -31,6 +42,44 @@ describe("the kernels", () => {
     expect(loadKernels(KERNELS_BASE64)).toBeUndefined();
   });
 
+  it("use AVX2 in a node exactly where the processor has it, and WebAssembly if the addon is missing", () => {
+    preferNativeKernels();
+    expect(kernels?.kind).toBe(hasAvx2 ? "avx2" : "webassembly");
+    useKernels(portable);
+    expect(loadNativeKernels(fileURLToPath(import.meta.url))).toBeUndefined();
+  });
+
+  it.runIf(hasAvx2)("refuse, as an addon, every range outside their memory", () => {
+    const addon = {
+      exports: {} as Record<"hashOne" | "hashMany" | "multiply", (...args: unknown[]) => void> & {
+        buffer: ArrayBuffer;
+      },
+    };
+    process.dlopen(addon, fileURLToPath(new URL("../../../src/base/crypto/kernels-linux-x64.node", import.meta.url)));
+    const { hashOne, hashMany, multiply, buffer } = addon.exports;
+    const end = buffer.byteLength;
+    new Uint32Array(buffer, 64, 2).set([end - 1, 2]);
+    const calls = [
+      () => hashOne(end, 1, 0),
+      () => hashOne(0, -1, 0),
+      () => hashOne(0, 1, end - 31),
+      () => hashOne("0"),
+      () => hashMany(0, 64, 1, -1, 0),
+      () => hashMany(0, 128, 2, -1, 96),
+      () => hashMany(0, end, 1, -1, 0),
+      () => multiply(0, 1, 1, 0, end - 63, 64),
+      () => multiply(0, 1, 1, 0, 0, 65),
+      () => multiply(0, 2 ** 31 - 1, 2 ** 31 - 1, 0, 0, 64),
+    ];
+    for (const call of calls) expect(call).toThrow(RangeError);
+    expect(() => hashOne(end - 1, 1, end - 32)).not.toThrow();
+  });
+});
+
+describe.each([portable, native].flatMap((build) => build ?? []))("the kernels for $kind", (build) => {
+  beforeAll(() => useKernels(build));
+  afterAll(() => useKernels(portable));
+
   it.each([undefined, 0, 255])("hash every length up to two blocks as portable code does, with prefix %s", (prefix) => {
     const inputs = Array.from({ length: 275 }, (_, length) => noise(length, length));
     const first = prefix === undefined ? new Uint8Array(0) : Uint8Array.of(prefix);
@@ -41,7 +90,7 @@ describe("the kernels", () => {
 
   it("hash any mix of lengths as portable code does", () => {
     fc.assert(
-      fc.property(fc.array(fc.nat(700), { maxLength: 7 }), (lengths) => {
+      fc.property(fc.array(fc.nat(700), { maxLength: 11 }), (lengths) => {
         const inputs = lengths.map(noise);
         expect(toHex(kernels!.hashMany(inputs))).toBe(hexOf(inputs.map(keccak256Portable)));
       }),
@@ -61,10 +110,10 @@ describe("the kernels", () => {
     "hash inputs of %i bytes after shorter ones",
     (length) => {
       const long = new Uint8Array(length).fill(7);
-      const short = [noise(131_071, 1), noise(131_072, 2)];
+      const short = [noise(65_535, 1), noise(65_536, 2)];
       const hash = keccak256(long);
-      expect(toHex(keccak256Many([...short, long, long]))).toBe(
-        hexOf([...short.map((input) => keccak256(input)), hash, hash]),
+      expect(toHex(keccak256Many([...short, ...short, long, long, long, long]))).toBe(
+        hexOf([...[...short, ...short].map((input) => keccak256(input)), hash, hash, hash, hash]),
       );
     },
   );
