@@ -8,6 +8,7 @@ import type { Peer } from "./input.ts";
 import type { JournalRecord, Output } from "./output.ts";
 import type { Rejection } from "./rejection.ts";
 import { historyOf, recordOf, type Block, type Slot, type State, type ViewRecord } from "./state.ts";
+import type { ViewRecords } from "./viewRecords.ts";
 
 /** Accumulates the new state and the outputs during one `step`. The old state's maps are copied on first write. */
 export interface Draft {
@@ -17,7 +18,7 @@ export interface Draft {
   state: State;
   /** Set when the state changes, so that `settle` makes another pass. */
   isDirty: boolean;
-  views: Map<View, ViewRecord> | undefined;
+  views: ViewRecords<ViewRecord> | undefined;
   blocks: Map<Hash, Block> | undefined;
   /** The vote slots that this draft copied last. No earlier state has them, so it may change them. */
   slots: Map<number, Slot> | undefined;
@@ -45,8 +46,8 @@ export function update(draft: Draft, change: Partial<Omit<State, "views" | "bloc
 }
 
 export function updateView(draft: Draft, view: View, change: Partial<Omit<ViewRecord, "view">>): void {
-  const views = ownViews(draft);
-  views.set(view, { ...recordOf(draft.state, view), ...change });
+  const views = draft.views ?? ownViews(draft, draft.state.views.copy());
+  views.set({ ...recordOf(draft.state, view), ...change });
 }
 
 /** Records that this node has cast a vote. */
@@ -56,10 +57,8 @@ export function noteOwnVote(draft: Draft, vote: Vote): void {
   updateView(draft, vote.view, { own: { ...own, ...change } });
 }
 
-/** Forgets the views for which `keep` returns false. */
-export function retainViews(draft: Draft, keep: (record: ViewRecord) => boolean): void {
-  const views = ownViews(draft);
-  for (const record of views.values()) if (!keep(record)) views.delete(record.view);
+export function forgetViewsBelow(draft: Draft, oldest: View): void {
+  ownViews(draft, draft.state.views.from(oldest));
 }
 
 /** Adds a header, and computes the history of any descendants that were waiting for it. */
@@ -98,12 +97,10 @@ function completeHistories(draft: Draft): void {
   }
 }
 
-function ownViews(draft: Draft): Map<View, ViewRecord> {
-  if (draft.views === undefined) {
-    draft.views = new Map(draft.state.views);
-    draft.state = { ...draft.state, views: draft.views };
-  }
-  return draft.views;
+function ownViews(draft: Draft, views: ViewRecords<ViewRecord>): ViewRecords<ViewRecord> {
+  draft.views = views;
+  draft.state = { ...draft.state, views };
+  return views;
 }
 
 function ownBlocks(draft: Draft): Map<Hash, Block> {

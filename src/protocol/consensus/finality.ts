@@ -5,7 +5,7 @@ import * as Header from "../Header.ts";
 import type { View } from "../scalars.ts";
 import type { Verified } from "../Verified.ts";
 import { declareFork } from "./certificates.ts";
-import { addBlock, emit, retainBlocks, retainViews, update, type Draft } from "./draft.ts";
+import { addBlock, emit, forgetViewsBelow, retainBlocks, update, type Draft } from "./draft.ts";
 import { historyOf, oldestView, type State, type ViewRecord } from "./state.ts";
 
 /** FIN-1: a finalized block and all its ancestors become final as soon as this node has all their headers. */
@@ -53,12 +53,11 @@ function moveAnchor(draft: Draft, header: Header.Header, certificate: Verified<F
 }
 
 function forget(draft: Draft): void {
-  const oldest = oldestView(draft.context, draft.state);
-  retainViews(draft, (record) => record.view >= oldest);
+  forgetViewsBelow(draft, oldestView(draft.context, draft.state));
   const { anchor, views, anchorView } = draft.state;
   const needed = new Set<Hash>();
-  for (const record of views.values()) {
-    if (record.view > anchorView) for (const block of blocksNamed(record)) addWithAncestors(draft.state, block, needed);
+  for (const record of views.above(anchorView)) {
+    for (const block of blocksNamed(record)) addWithAncestors(draft.state, block, needed);
   }
   retainBlocks(draft, (hash, { header }) => header.height > anchor.header.height && needed.has(hash));
 }
@@ -109,8 +108,8 @@ function conflictingFinalization(
   chain: readonly Header.Header[],
 ): Verified<Finalization> | undefined {
   const hashes = new Set(chain.map(Header.hash));
-  for (const { view, finalization } of state.views.values()) {
-    if (finalization === undefined || view <= state.anchorView || view > newest.vote.view) continue;
+  for (const { view, finalization } of state.views.above(state.anchorView)) {
+    if (finalization === undefined || view > newest.vote.view) continue;
     if (!hashes.has(finalization.vote.block)) return finalization;
   }
   return undefined;

@@ -20,7 +20,7 @@ export function recover(context: Context, anchor: Anchor, records: readonly Jour
   for (const record of records) replay(draft, record);
   const { state } = draft;
   // Certificates will advance the node to the right view, but it must never start below a view in which it has voted.
-  const votedIn = [...state.views.values()].filter(({ own }) => own.notarize !== undefined || own.nullify);
+  const votedIn = state.views.sorted.filter(({ own }) => own.notarize !== undefined || own.nullify);
   const view = votedIn.reduce((highest, record) => (record.view > highest ? record.view : highest), state.view);
   return { ...state, view };
 }

@@ -32,7 +32,7 @@ export function settle(draft: Draft): void {
 /** NOTAR-3: certifies each block once its notarization and its header are known. */
 function certifyNotarized(draft: Draft): void {
   if (draft.state.phase !== "running") return;
-  for (const { view, notarization } of inOrder(openRecords(draft.state))) {
+  for (const { view, notarization } of openRecords(draft.state)) {
     if (notarization === undefined) continue;
     const { block: hash } = notarization.vote;
     const block = draft.state.blocks.get(hash);
@@ -44,7 +44,7 @@ function certifyNotarized(draft: Draft): void {
 
 /** NOTAR-4: votes `finalize` for valid blocks and `nullify` for invalid ones. */
 function voteOnCertified(draft: Draft): void {
-  for (const { view, notarization } of inOrder(openRecords(draft.state))) {
+  for (const { view, notarization } of openRecords(draft.state)) {
     if (notarization === undefined) continue;
     const { block: hash } = notarization.vote;
     const block = draft.state.blocks.get(hash);
@@ -119,8 +119,4 @@ function refuse(draft: Draft, record: ViewRecord, leader: number, fault: HeaderF
   if (record.isInvalid) return;
   updateView(draft, record.view, { isInvalid: true });
   reject(draft, undefined, { code: "invalid-proposal", view: record.view, leader, fault });
-}
-
-function inOrder(records: ViewRecord[]): ViewRecord[] {
-  return records.sort((a, b) => Number(a.view - b.view));
 }

@@ -11,6 +11,7 @@ import type { SignedVote } from "../Vote.ts";
 import type { Context } from "./context.ts";
 import type { Anchor, Verdict } from "./input.ts";
 import type { FetchRequest } from "./output.ts";
+import { ViewRecords, type ReadonlyViewRecords } from "./viewRecords.ts";
 
 /** BOUND-1: certificates more than this many views ahead of the latest final view are rejected. */
 export const VIEWS_MAX = 65_536n;
@@ -40,7 +41,7 @@ export interface State {
   readonly anchorView: View;
   /** The newest finalization, if headers between the anchor and its block are still missing. */
   readonly unlinked: Verified<Finalization> | undefined;
-  readonly views: ReadonlyMap<View, ViewRecord>;
+  readonly views: ReadonlyViewRecords<ViewRecord>;
   /** Blocks above the anchor. */
   readonly blocks: ReadonlyMap<Hash, Block>;
   /** When this node last heard from each member. */
@@ -144,7 +145,7 @@ export function initial(context: Context, anchor: Anchor): State {
     anchor,
     anchorView,
     unlinked: undefined,
-    views: new Map(),
+    views: new ViewRecords(),
     blocks: new Map(),
     lastHeardMs: context.committee.members.map(() => 0),
     distrusted: new Map(),
@@ -169,10 +170,9 @@ export function oldestView(context: Context, state: State): View {
   return View(oldest > 1n ? oldest : 1n);
 }
 
-/** All known views above the newest finalized one, in any order. */
+/** All known views above the newest finalized one, in ascending order. */
 export function openRecords(state: State): ViewRecord[] {
-  const floor = finalizedView(state);
-  return [...state.views.values()].filter((record) => record.view > floor);
+  return state.views.above(finalizedView(state));
 }
 
 export function headerOf(state: State, block: Hash): Header.Header | undefined {

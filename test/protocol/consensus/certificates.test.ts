@@ -360,7 +360,7 @@ describe("bounds", () => {
     expect(oldestView(node.context, node.state)).toBe(2n);
     expect(refuseVote(node.context, node.state, at(2n))).toBeUndefined();
     expect(refuseVote(node.context, node.state, at(1n))).toMatchObject({ code: "stale-view" });
-    expect([...node.state.views.keys()].sort()).toEqual([2n, 3n]);
+    expect(node.state.views.sorted.map((record) => record.view)).toEqual([2n, 3n]);
   });
 
   it("BOUND-3: PROPOSALS_MAX different proposals of a view are kept, one more only if a certificate names it", () => {

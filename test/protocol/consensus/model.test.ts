@@ -10,9 +10,9 @@ import { judge } from "../../../src/protocol/consensus/ancestry.ts";
 import { leaderOf } from "../../../src/protocol/consensus/leader.ts";
 import { mayFinalize, mayNotarize, mayNullify } from "../../../src/protocol/consensus/safety.ts";
 import { emptyRecord, type Block, type State, type ViewRecord } from "../../../src/protocol/consensus/state.ts";
+import { ViewRecords } from "../../../src/protocol/consensus/viewRecords.ts";
 import * as Header from "../../../src/protocol/Header.ts";
 import * as History from "../../../src/protocol/History.ts";
-import type { View } from "../../../src/protocol/scalars.ts";
 import type * as Vote from "../../../src/protocol/Vote.ts";
 import { build, view } from "./cluster.ts";
 import { certify, solo, votes as votesOf, type Solo } from "./solo.ts";
@@ -110,8 +110,7 @@ function headerFor(
 
 /** Converts a model state to the state of an honest seat that has received every message. */
 function stateFor(world: World, model: ModelState, seat: number): State {
-  const views = new Map<View, ViewRecord>();
-  for (const at of VIEWS) views.set(view(at), recordFor(world, model, seat, at));
+  const views = new ViewRecords(VIEWS.map((at) => recordFor(world, model, seat, at)));
   return {
     ...world.node.state,
     view: view(expectPresent(model.entered[seat], "the seat's view")),

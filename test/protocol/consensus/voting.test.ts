@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import type { Judgement } from "../../../src/protocol/consensus/ancestry.ts";
 import { mayFinalize, mayNotarize, mayNullify } from "../../../src/protocol/consensus/safety.ts";
 import { emptyRecord, type OwnVotes, type State, type ViewRecord } from "../../../src/protocol/consensus/state.ts";
+import { ViewRecords } from "../../../src/protocol/consensus/viewRecords.ts";
 import * as Header from "../../../src/protocol/Header.ts";
 import * as Vote from "../../../src/protocol/Vote.ts";
 import { view } from "./cluster.ts";
@@ -43,7 +44,7 @@ describe("what a member may sign", () => {
   function withOwn(from: Solo, own: Partial<OwnVotes>, change: Partial<ViewRecord> = {}): State["views"] {
     const record = { ...(from.state.views.get(view(1)) ?? emptyRecord(view(1))), ...change };
     const none = { notarize: undefined, nullify: false, finalize: undefined };
-    return new Map([[view(1), { ...record, own: { ...none, ...own } }]]);
+    return new ViewRecords([{ ...record, own: { ...none, ...own } }]);
   }
   const having = (own: Partial<OwnVotes>, change: Partial<ViewRecord> = {}): State => ({
     ...free,

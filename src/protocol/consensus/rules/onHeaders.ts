@@ -32,8 +32,7 @@ function wantedHeaders(state: State): Map<Hash, bigint | "any"> {
   const walked = new Set<Hash>();
   const [current] = recordOf(state, state.view).proposals;
   const tips = current === undefined ? [] : [Header.hash(current.header)];
-  for (const { view, notarization, finalization } of state.views.values()) {
-    if (view <= state.anchorView) continue;
+  for (const { notarization, finalization } of state.views.above(state.anchorView)) {
     for (const certificate of [notarization, finalization]) {
       if (certificate === undefined) continue;
       const { block } = certificate.vote;
