@@ -1,9 +1,9 @@
 import "reflect-metadata";
-import { createPrivateKey, webcrypto, type X509Certificate } from "node:crypto";
+import { createPrivateKey, createPublicKey, webcrypto, type X509Certificate } from "node:crypto";
 
 import * as x509 from "@peculiar/x509";
 
-import { ED25519_SEED_BYTES, ed25519KeyOf } from "../../base/crypto/ed25519.ts";
+import { ED25519_SEED_BYTES } from "../../base/crypto/ed25519.ts";
 import { peerIdFromKey, type PeerId } from "./transport.ts";
 
 /**
@@ -40,7 +40,9 @@ function pkcs8(seed: Uint8Array): Buffer {
 export async function createIdentity(seed: Uint8Array): Promise<TransportIdentity> {
   const der = pkcs8(seed);
   const { subtle } = webcrypto;
-  const key = ed25519KeyOf(seed);
+  const secret = createPrivateKey({ key: der, format: "der", type: "pkcs8" });
+  const pem = secret.export({ type: "pkcs8", format: "pem" });
+  const key = createPublicKey(pem).export({ type: "spki", format: "der" }).subarray(SPKI_PREFIX_BYTES);
   const id = peerIdFromKey(key);
   const [privateKey, publicKey] = await Promise.all([
     subtle.importKey("pkcs8", der, ALGORITHM, false, ["sign"]),
@@ -57,7 +59,6 @@ export async function createIdentity(seed: Uint8Array): Promise<TransportIdentit
     },
     webcrypto,
   );
-  const pem = createPrivateKey({ key: der, format: "der", type: "pkcs8" }).export({ type: "pkcs8", format: "pem" });
   return { id, certificate: certificate.toString("pem"), privateKey: pem.toString() };
 }
 

@@ -23,6 +23,8 @@ export const FRAGMENT_BYTES = 64 * 1024;
 const MESSAGE_HEADER_BYTES_MAX = 6;
 export const FRAME_BODY_BYTES_MAX = FRAGMENT_BYTES + MESSAGE_HEADER_BYTES_MAX;
 export const FRAME_HEADER_BYTES = 5;
+/** Clearing less memory than this costs nothing. */
+const UNCLEARED_BYTES_MIN = 4_096;
 
 const HELLO_MAGIC = Buffer.from("crema", "ascii");
 const GENESIS_BYTES = 32;
@@ -167,7 +169,7 @@ export class FrameParser {
           if (onFrame({ type: this.#header.readUInt8(4), body })) continue;
           return undefined;
         }
-        this.#body = new Uint8Array(length);
+        this.#body = length < UNCLEARED_BYTES_MIN ? new Uint8Array(length) : uncleared(length);
         this.#bodyFilled = 0;
       }
       const copied = chunk.copy(this.#body, this.#bodyFilled, at);
@@ -245,6 +247,17 @@ export class MessageAssembler {
       return { kind: "more" };
     }
     this.#partials.delete(priority);
-    return { kind: "message", bytes: partial.pieces.length === 1 ? piece : concatBytes(...partial.pieces) };
+    return { kind: "message", bytes: partial.pieces.length === 1 ? piece : joined(partial) };
   }
+}
+
+function joined({ pieces, length }: Partial): Uint8Array {
+  const bytes = uncleared(length);
+  pieces.forEach((piece, index) => bytes.set(piece, index * FRAGMENT_BYTES));
+  return bytes;
+}
+
+/** Memory that still has its old contents. The caller must overwrite all of it. */
+function uncleared(length: number): Uint8Array {
+  return new Uint8Array(Buffer.allocUnsafeSlow(length).buffer);
 }

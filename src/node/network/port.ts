@@ -1,9 +1,10 @@
-import { createServer, type AddressInfo, type Server, type Socket } from "node:net";
+import { BlockList, createServer, type AddressInfo, type Server, type Socket } from "node:net";
 
 import { addressGroup } from "../../base/http/addressGroup.ts";
 import type { CancelTimer, Clock } from "../../base/runtime/clock.ts";
 import type { Logger } from "../../base/runtime/logger.ts";
 import { PerSecond } from "../../base/runtime/perSecond.ts";
+import { TokenBucket } from "../../base/runtime/tokenBucket.ts";
 
 /** NET-8: limits on incoming connections. A stranger is any client whose address does not belong to a member. */
 export interface PortCaps {
@@ -37,6 +38,18 @@ export interface PortOptions {
   readonly onRefused: () => void;
 }
 
+/** Strangers that keep coming get only this share of `strangersPerSecond`, once they have used up two seconds' worth. */
+export const SUSTAINED_SHARE = 0.2;
+const BURST_MS = 2_000 / SUSTAINED_SHARE;
+
+/** Node asks this before it builds a socket, which is most of what a refusal would cost. */
+class Gate extends BlockList {
+  constructor(isBlocked: (address: string) => boolean) {
+    super();
+    this.check = (address) => isBlocked(typeof address === "string" ? address : address.address);
+  }
+}
+
 /** A flood is over once the port has not closed for this long. The next one logs a new warning. */
 const FLOOD_OVER_MS = 60_000;
 
@@ -53,6 +66,9 @@ export class Port {
   /** New connections in the current second, by member address. */
   readonly #arrivals = new Map<string, number>();
   readonly #attempts: PerSecond;
+  readonly #strangers: TokenBucket;
+  /** Whether the gate has admitted the connection that is being accepted. */
+  #isAdmitted = false;
   #at = { host: "", port: 0 };
   #closedMs = -Infinity;
   #cancelReopening: CancelTimer | undefined;
@@ -60,7 +76,13 @@ export class Port {
   constructor(options: PortOptions) {
     this.#options = options;
     this.#attempts = new PerSecond(options.clock);
-    this.#server = createServer({ noDelay: true }, (socket) => {
+    this.#strangers = new TokenBucket(SUSTAINED_SHARE * options.caps.strangersPerSecond, BURST_MS);
+    const blockList = new Gate((address) => {
+      this.#isAdmitted = this.#admits(addressGroup(address));
+      if (!this.#isAdmitted) options.onRefused();
+      return !this.#isAdmitted;
+    });
+    this.#server = createServer({ noDelay: true, blockList }, (socket) => {
       this.#accept(socket);
     });
   }
@@ -94,7 +116,10 @@ export class Port {
 
   #accept(socket: Socket): void {
     const address = addressGroup(socket.remoteAddress ?? "");
-    if (!this.#admits(address)) {
+    // Node skips the gate for a connection that was reset before it was accepted.
+    const isAdmitted = this.#isAdmitted || this.#admits(address);
+    this.#isAdmitted = false;
+    if (!isAdmitted) {
       socket.on("error", () => undefined);
       socket.destroy();
       this.#options.onRefused();
@@ -127,7 +152,10 @@ export class Port {
     // port.
     const attempts = this.#attempts.add();
     if (attempts > caps.attemptsPerSecond) this.#closeForAWhile();
-    return attempts <= caps.strangersPerSecond;
+    const nowMs = clock.monotonicMs();
+    if (attempts > caps.strangersPerSecond || this.#strangers.level(nowMs) < 1) return false;
+    this.#strangers.take(1, nowMs);
+    return true;
   }
 
   #closeForAWhile(): void {

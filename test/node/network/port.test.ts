@@ -70,6 +70,17 @@ describe("port", () => {
     expect(await arrive(11, STRANGER)).toBe(10);
   });
 
+  it("NET-8: admits two strangers a second once a flood has lasted two seconds, and ten again after a pause", async () => {
+    const { clock, arrive } = await openPort();
+    const admitted: number[] = [];
+    for (const pauseMs of [1_000, 1_000, 1_000, 1_000, 5_000, 0]) {
+      admitted.push(await arrive(11, STRANGER));
+      expect(await arrive(1, MEMBER)).toBe(1);
+      clock.advance(pauseMs);
+    }
+    expect(admitted).toEqual([10, 10, 4, 2, 2, 10]);
+  });
+
   it("NET-8: rate-limits a member's address, and treats the excess as strangers", async () => {
     const { clock, arrive } = await openPort({ perAddress: 100, strangersPerSecond: 3 });
     expect(await arrive(2 * PORT_CAPS.perSecond + 4, MEMBER)).toBe(2 * PORT_CAPS.perSecond + 3);
