@@ -17,18 +17,30 @@ export interface ChainWatch {
 
 /** The number of recent samples kept for percentiles. */
 const SAMPLES_MAX = 10_000;
+/** Errors are expected while a process restarts, so they are reported only after this long without a block, and then this often. */
+export const OUTAGE_MS = 20_000;
 
-/** Watches the blocks above `height`. */
+/** Watches the blocks above `height`. `onOutage` hears why none arrives. */
 export function watchChain(
   client: Client,
   onBlock: (header: Header.Header, finalityMs: number) => void,
   height = Height(0n),
+  onOutage?: (text: string) => void,
 ): ChainWatch {
   const committees = new Set<CommitteeId>();
   const finalityMs: number[] = [];
   let epoch: Epoch | undefined;
+  let heardAtMs = systemClock.monotonicMs();
+
+  function report({ message }: Error): void {
+    const nowMs = systemClock.monotonicMs();
+    if (nowMs - heardAtMs < OUTAGE_MS) return;
+    heardAtMs = nowMs;
+    onOutage?.(`block ${String(height + 1n)} cannot be verified: ${message}`);
+  }
 
   function take(header: Header.Header): void {
+    heardAtMs = systemClock.monotonicMs();
     const latency = Math.max(0, systemClock.wallMs() - Number(header.timestamp));
     height = header.height;
     epoch = header.epoch;
@@ -45,9 +57,10 @@ export function watchChain(
     finalityMs,
     run: async (signal) => {
       while (!signal.aborted) {
-        await despiteOutages(signal, async () => {
+        const watch = async (): Promise<void> => {
           for await (const { header } of client.watch({ from: Height(height + 1n), signal })) take(header);
-        });
+        };
+        await despiteOutages(signal, watch, report);
       }
     },
   };

@@ -31,10 +31,13 @@ const RETRIES: RetryOptions = {
 export function createProver(
   client: Client,
   checkpoints: CheckpointSource,
-  account: Wallet,
+  funded: Promise<Wallet>,
   book: AddressBook,
 ): L1Prover {
-  const verify = confirmationVerifierAt(book.confirmationVerifier, account).getFunction("verifyTransaction");
+  const verifier = (account: Wallet) =>
+    confirmationVerifierAt(book.confirmationVerifier, account).getFunction("verifyTransaction");
+  // A failure is reported by the first proof.
+  funded.catch(() => undefined);
 
   /** Retries with a fresh proof, because the relayer may advance the checkpoint before a proof is used. */
   async function withProof<T>(
@@ -59,11 +62,12 @@ export function createProver(
   return {
     check: (rollup, transaction) =>
       withProof(rollup, transaction, async (proof) => {
-        await verify.staticCall(proof.block, proof.namespace, proof.transaction);
+        await verifier(await funded).staticCall(proof.block, proof.namespace, proof.transaction);
       }),
     prove: (rollup, transaction) =>
       withProof(rollup, transaction, async (proof) => {
-        const call = await verify.populateTransaction(proof.block, proof.namespace, proof.transaction);
+        const account = await funded;
+        const call = await verifier(account).populateTransaction(proof.block, proof.namespace, proof.transaction);
         const receipt = await mined(account.sendTransaction(call));
         return Number(receipt.gasUsed);
       }),

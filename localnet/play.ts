@@ -11,6 +11,8 @@ import { describeFirstSteps, payRewards, prepareStakingDemo } from "./visitors.t
 
 /** The number of proofs to check on L1 concurrently. */
 const CHECKS_AT_ONCE = 8;
+/** The relayer has nothing to post before the first block, and its start would delay that. It waits at most this long. */
+const RELAYER_WAIT_MS = 5_000;
 
 /** Runs the demo on a network that is up, and returns its report. Without `--blocks`, it never ends by itself. */
 export async function play(scene: Scene, market: Market | undefined): Promise<Report> {
@@ -20,7 +22,11 @@ export async function play(scene: Scene, market: Market | undefined): Promise<Re
   const failed = Promise.all(background).then(() => new Promise<never>(() => undefined));
   const acts = async (): Promise<Report> => {
     progress.step("waiting for the next block");
-    await until(scene, "the first block is final", () => chain.finalityMs.length > 0);
+    const hasBlock = (): boolean => chain.finalityMs.length > 0;
+    const relayAtMs = systemClock.monotonicMs() + RELAYER_WAIT_MS;
+    await until(scene, "the first block is final", () => hasBlock() || systemClock.monotonicMs() >= relayAtMs);
+    if (network.relayer.process() === undefined) network.relayer.start();
+    await until(scene, "the first block is final", hasBlock);
     // The monotonic clock starts at zero when the process starts.
     const firstBlockMs = systemClock.monotonicMs();
     progress.event(

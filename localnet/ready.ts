@@ -1,3 +1,5 @@
+import { connect } from "node:net";
+
 import { sendRequest, type HttpResponse } from "../src/base/http/request.ts";
 import { sleep, systemClock, type Clock } from "../src/base/runtime/clock.ts";
 import { describeExit, logTail, ProcessError, type Watched } from "./processes.ts";
@@ -35,5 +37,18 @@ export function get(url: string, timeoutMs = PROBE_TIMEOUT_MS): Promise<HttpResp
 
 /** A probe for `untilReady` that holds once `url` responds with success. */
 export function respondsAt(url: string): () => Promise<boolean> {
-  return async () => (await get(url)).isOk;
+  return async () => (await isListening(new URL(url))) && (await get(url)).isOk;
+}
+
+/** A refused `fetch` costs many times as much, and takes that time from the processes that are starting. */
+function isListening({ hostname, port }: URL): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect({ host: hostname, port: Number(port), timeout: PROBE_TIMEOUT_MS });
+    const end = (isOpen: boolean): void => {
+      socket.destroy();
+      resolve(isOpen);
+    };
+    socket.on("connect", () => end(true));
+    for (const event of ["error", "timeout"]) socket.on(event, () => end(false));
+  });
 }

@@ -9,8 +9,15 @@ export function fixedPause(ms: number): Backoff {
 
 const PAUSE = fixedPause(200);
 
-/** Repeats `work` while the network is unavailable, until it succeeds or the run ends. */
-export async function despiteOutages(signal: AbortSignal, work: () => Promise<unknown>): Promise<void> {
-  const isTransient = (error: unknown): boolean => error instanceof SdkError;
+/** Repeats `work` while the network is unavailable, until it succeeds or the run ends. `report` hears of each failure. */
+export async function despiteOutages(
+  signal: AbortSignal,
+  work: () => Promise<unknown>,
+  report?: (error: SdkError) => void,
+): Promise<void> {
+  const isTransient = (error: unknown): boolean => {
+    if (error instanceof SdkError) report?.(error);
+    return error instanceof SdkError;
+  };
   await retryUntilAborted({ clock: systemClock, backoff: PAUSE, signal, isTransient }, work);
 }

@@ -60,7 +60,7 @@ export async function runLocalNetwork(options: StartOptions): Promise<Outcome> {
       const [epochLength, leasedNamespaces] = [epochLengthFor(options), namespacesOf(options)];
       const setup = { options, layout, epochLength, processes, progress, signal, leasedNamespaces, isBundled: true };
       const market = options.hasSwaps === true ? await openMarket(setup) : undefined;
-      const network = market?.network ?? (await bringUp(setup));
+      const network = market?.network ?? (await bringUp({ ...setup, isRelayed: options.isManaged === true }));
       const ready = options.isManaged === true ? await prepareForTests(network, options) : undefined;
       signal.throwIfAborted();
       isUp = true;

@@ -83,13 +83,14 @@ export async function createScene(
         `leader ${String(header.proposer)}  final after ${String(finalityMs)} ms${handover}`,
     );
   };
-  const chain = watchChain(await network.client(0), onBlock, height);
+  const chain = watchChain(await network.client(0), onBlock, height, (text) => progress.event("failed", text));
   const checkpoints = watchCheckpoints(l1, book, l1Number, ({ height, l1Number, gas }) => {
     if (isQuiet) return;
     progress.event("checkpoint", `block ${String(height)} on L1 in block ${String(l1Number)} for ${String(gas)} gas`);
   });
   const source = lightClientCheckpoints({ provider: l1.provider, ...book });
-  const prover = createProver(await network.client(0), source, await network.stakers.fundedWallet(), book);
+  // Funding takes an L1 block, which the first block need not wait for.
+  const prover = createProver(await network.client(0), source, network.stakers.fundedWallet(), book);
   return { ...base, rollups, chain, checkpoints, prover };
 }
 

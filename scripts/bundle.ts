@@ -14,22 +14,33 @@ import type { Plugin } from "rolldown";
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
 const CACHE = join(ROOT, "node_modules", ".cache", "crema");
 const SOURCES = ["src", "relayer", "deploy", "localnet"];
-const PROGRAMS = { crema: "src/cli/main.ts", gateway: "src/node/gateway/main.ts", relayer: "relayer/main.ts" };
+const PROGRAMS = {
+  crema: "src/cli/main.ts",
+  gateway: "src/node/gateway/main.ts",
+  relayer: "relayer/main.ts",
+  knownSignature: "src/base/crypto/knownSignature.ts",
+};
 /** These have native code or files of their own, or are not installed. */
 const EXTERNAL =
   /^(@chainsafe\/blst|classic-level|@electric-sql\/|@bull-board\/|@aws-sdk\/|@valkey\/|pg$|bullmq|ioredis)/;
 /** A network that is still running may need an older bundle to restart a process. */
 const BUNDLES_MAX = 8;
-const GATEWAY_URL = 'new URL("../gateway/main.ts", import.meta.url)';
+/** The programs that a node starts, by the path that its source has for them. */
+const CHILDREN = new Map([
+  ["../gateway/main.ts", "gateway"],
+  ["../../base/crypto/knownSignature.ts", "knownSignature"],
+]);
+const OWN_URL = /(?:new URL\("([^"]*)", )?import\.meta\.url/g;
 
 const asInCheckout: Plugin = {
   name: "as-in-checkout",
   transform(code, id) {
     if (id.includes("node_modules", ROOT.length) || !code.includes("import.meta.url")) return null;
-    return code
-      .split(GATEWAY_URL)
-      .map((part) => part.replaceAll("import.meta.url", JSON.stringify(pathToFileURL(id).href)))
-      .join('new URL("./gateway.mjs", import.meta.url)');
+    return code.replace(OWN_URL, (text, path?: string) => {
+      const child = CHILDREN.get(path ?? "");
+      if (child !== undefined) return `new URL("./${child}.mjs", import.meta.url`;
+      return text.replace("import.meta.url", () => JSON.stringify(pathToFileURL(id).href));
+    });
   },
 };
 

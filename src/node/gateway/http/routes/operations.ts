@@ -38,8 +38,8 @@ export function addOperations(app: FastifyInstance, context: OperationsContext):
     if (text === undefined) throw new ProblemError("unknown-route", "the runbook has no such page");
     return reply.type("text/plain; charset=utf-8").send(text);
   });
-  const document = openApiDocument(API_VERSION);
-  app.get("/openapi.json", (_request, reply) => reply.send(document));
+  let document: object | undefined;
+  app.get("/openapi.json", (_request, reply) => reply.send((document ??= openApiDocument(API_VERSION))));
 }
 
 /** A failed probe throws, so that it has the same form as every other error of the API. */
