@@ -1,6 +1,6 @@
 import { decodeAll, DecodeError, type DecodeFault, type Reader } from "../base/codec/reader.ts";
 import { Writer } from "../base/codec/writer.ts";
-import { HASH_BYTES, hashBytes, hashFromBytes, unpackHashes, type Hash } from "../base/crypto/hash.ts";
+import { HASH_BYTES, hashBytes, hashFromBytes, type Hash } from "../base/crypto/hash.ts";
 import * as Merkle from "../base/crypto/merkle.ts";
 import type { BlockLimits } from "./ClusterConfig.ts";
 import * as HandoverIndex from "./HandoverIndex.ts";
@@ -88,8 +88,8 @@ function check(payload: Payload, limits: BlockLimits): PayloadFault | undefined 
     previous = namespace;
     transactions += envelopes.length;
     for (const envelope of envelopes) {
-      const opened = Transaction.open(envelope);
-      if (!opened.ok) return opened.fault;
+      const fault = Transaction.faultOf(envelope);
+      if (fault !== undefined) return fault;
     }
   }
   if (transactions > limits.transactionsMax) {
@@ -103,8 +103,6 @@ export interface NamespaceContents {
   readonly namespace: NamespaceId;
   /** The packed hashes of the transactions, which are the leaves of the namespace's tree. */
   readonly leaves: Uint8Array;
-  /** The same hashes as text. */
-  readonly hashes: readonly Hash[];
   /** The total length of the envelopes. */
   readonly bytes: number;
 }
@@ -116,18 +114,17 @@ export type Contents = readonly NamespaceContents[];
 export type KnownHash = (envelope: Uint8Array) => Hash | undefined;
 
 /** A shorter envelope is hashed faster than it is looked up. */
-const LOOKED_UP_BYTES_MIN = 1_024;
+export const LOOKED_UP_BYTES_MIN = 1_024;
 
 export function contents(payload: Payload, known?: KnownHash): Contents {
   return payload.map(({ namespace, envelopes }) => {
     const bytes = envelopes.reduce((sum, { length }) => sum + length, 0);
-    return namespaceContents({ namespace, leaves: leavesOf(envelopes, known), bytes });
+    return { namespace, leaves: leavesOf(envelopes, known), bytes };
   });
 }
 
-/** Adds the hashes as text, which need not be stored or sent. */
-export function namespaceContents({ namespace, leaves, bytes }: Omit<NamespaceContents, "hashes">): NamespaceContents {
-  return { namespace, leaves, hashes: unpackHashes(leaves), bytes };
+export function transactionCount(described: Contents): number {
+  return described.reduce((sum, { leaves }) => sum + leaves.length / HASH_BYTES, 0);
 }
 
 function leavesOf(envelopes: readonly Uint8Array[], known: KnownHash | undefined): Uint8Array {

@@ -28,6 +28,7 @@ export type EnvelopeFault =
 
 const PLAIN = 0x00;
 const LEASED = 0x01;
+const PLAIN_PREFIX = Uint8Array.of(PLAIN);
 const SIGNATURE_BYTES = 64;
 export const LEASED_OVERHEAD_BYTES = 1 + 8 + 8 + SIGNATURE_BYTES;
 /** The domain separator of lease messages, which makes the signature invalid for any other purpose. */
@@ -43,7 +44,7 @@ export function hash({ envelope }: Pick<Transaction, "envelope">): Hash {
 }
 
 export function plain(namespace: NamespaceId, data: Uint8Array): Transaction {
-  return { namespace, envelope: concatBytes(Uint8Array.of(PLAIN), data) };
+  return { namespace, envelope: concatBytes(PLAIN_PREFIX, data) };
 }
 
 export function usesLease(envelope: Uint8Array): boolean {
@@ -94,15 +95,20 @@ export type EnvelopeResult =
   | { readonly ok: true; readonly data: Uint8Array; readonly use?: LeaseUse }
   | { readonly ok: false; readonly fault: EnvelopeFault };
 
+/** Why an untrusted envelope cannot be read. Unlike `open`, this allocates nothing for a good one. */
+export function faultOf(envelope: Uint8Array): EnvelopeFault | undefined {
+  const tag = envelope[0];
+  if (tag === undefined) return { code: "empty-envelope" };
+  if (tag === PLAIN) return undefined;
+  if (tag !== LEASED) return { code: "unknown-envelope", tag };
+  return envelope.length < LEASED_OVERHEAD_BYTES ? { code: "truncated-envelope", bytes: envelope.length } : undefined;
+}
+
 /** Reads an untrusted envelope. The results are views of it, not copies. */
 export function open(envelope: Uint8Array): EnvelopeResult {
-  const [tag] = envelope;
-  if (tag === undefined) return { ok: false, fault: { code: "empty-envelope" } };
-  if (tag === PLAIN) return { ok: true, data: envelope.subarray(PLAIN_OVERHEAD_BYTES) };
-  if (tag !== LEASED) return { ok: false, fault: { code: "unknown-envelope", tag } };
-  if (envelope.length < LEASED_OVERHEAD_BYTES) {
-    return { ok: false, fault: { code: "truncated-envelope", bytes: envelope.length } };
-  }
+  const fault = faultOf(envelope);
+  if (fault !== undefined) return { ok: false, fault };
+  if (envelope[0] === PLAIN) return { ok: true, data: envelope.subarray(PLAIN_OVERHEAD_BYTES) };
   const view = new DataView(envelope.buffer, envelope.byteOffset, envelope.length);
   const use = {
     lease: view.getBigUint64(1),

@@ -120,7 +120,7 @@ function transactions(): Mempool.HashedTransaction[] {
   return Array.from({ length: Math.ceil(options.payload / TRANSACTION_BYTES) }, (_, index) => {
     const length = Math.min(TRANSACTION_BYTES, options.payload - index * TRANSACTION_BYTES);
     const transaction = Transaction.plain(NamespaceId(5n), randomBytes(length));
-    return { ...transaction, hash: Transaction.hash(transaction) };
+    return Mempool.hashed(transaction);
   });
 }
 

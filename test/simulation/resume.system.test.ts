@@ -21,6 +21,8 @@ import { World } from "./world.ts";
 const HONEST = [0, 1, 4, 5] as const;
 const FOLLOWERS = [6, 7] as const;
 const RIGHT = new Set([1, 5, 7, 8, 9]);
+/** With some seeds, machine 4 has already asked the right side for the next block when the network splits, and follows that side. */
+const FORKING_SEED = 5n;
 
 async function forkedWorld(seed: bigint, absent?: number): Promise<World> {
   const { validators, twins } = forkingCast();
@@ -111,7 +113,7 @@ async function expectOneChain(world: World, resume: AppliedResume, height: bigin
 
 describe("a forked chain", () => {
   it("RESUME-5: continues as one chain on all nodes, from the block that L1 resumes", async () => {
-    const world = await forkedWorld(4n);
+    const world = await forkedWorld(FORKING_SEED);
     const shared = await sharedHeight(world);
     const left = engineOf(world, 0);
     const tip = await leftTip(world);
@@ -148,7 +150,7 @@ describe("a forked chain", () => {
   it.each([2n, 5n, 6n])(
     "RESUME-2, RESUME-7: recovers whichever machine crashes at any moment, seed %s",
     async (seed) => {
-      const world = await forkedWorld(4n);
+      const world = await forkedWorld(FORKING_SEED);
       const shared = await sharedHeight(world);
       const tip = await leftTip(world);
       world.network.isSplit = false;
@@ -186,7 +188,7 @@ describe("a forked chain", () => {
   );
 
   it("RESUME-5: is unaffected by an empty machine, or by late messages from the old branch", async () => {
-    const world = await forkedWorld(4n, FOLLOWERS[0]);
+    const world = await forkedWorld(FORKING_SEED, FOLLOWERS[0]);
     const shared = await sharedHeight(world);
     const tip = await leftTip(world);
     world.network.isSplit = false;

@@ -32,7 +32,7 @@ const { minutes, validators, killEvery, rate, dataDir, capacity, transaction, js
       .argParser(positive)
       .conflicts(["killEvery", "rate", "dataDir"]),
   )
-  .option("--transaction <bytes>", "size of a transaction, with --capacity", transactionSize, 2_500)
+  .option("--transaction <bytes>", "size of a transaction, with --capacity", transactionSize, 2_000)
   .parse()
   .opts<Options>();
 

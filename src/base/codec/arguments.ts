@@ -196,15 +196,18 @@ export function record<T extends object>(
   fields: { readonly [K in keyof T]: Converter<T[K] | undefined> },
   expected = "an object",
 ): Converter<T> {
-  const entries = Object.entries<Converter<unknown>>(fields);
+  const entries = Object.entries<Converter<unknown>>(fields).map(([key, convert]) => ({ key, convert }));
   return (value, name) => {
     if (typeof value !== "object" || value === null || !RECORDS.has(classOf(value))) {
       throw wrongArgument(name, expected, value);
     }
-    const converted = entries.map(([key, convert]) => [key, convert(fieldOf(value, key), `${name}.${key}`)] as const);
-    const isSame = converted.every(([key, field]) =>
-      field === undefined ? !(key in value) : field === fieldOf(value, key),
-    );
+    const converted: (readonly [string, unknown])[] = [];
+    let isSame = true;
+    for (const { key, convert } of entries) {
+      const field = convert(fieldOf(value, key), `${name}.${key}`);
+      isSame &&= field === undefined ? !(key in value) : field === fieldOf(value, key);
+      converted.push([key, field]);
+    }
     if (isSame) return value as T;
     const others = Object.entries(value).filter(([key]) => !Object.hasOwn(fields, key));
     return Object.fromEntries([...others, ...converted.filter(([, field]) => field !== undefined)]) as T;

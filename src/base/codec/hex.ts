@@ -4,6 +4,12 @@ import { bytesToHex } from "@noble/hashes/utils.js";
 export type Hex = `0x${string}`;
 
 const HEX = /^0x(?:[0-9a-fA-F]{2})*$/;
+const NO_DIGIT = 16;
+/** The value of each ASCII character as a digit. */
+const DIGITS = Uint8Array.from({ length: 128 }, (_, code) => {
+  const value = Number.parseInt(String.fromCharCode(code), 16);
+  return Number.isNaN(value) ? NO_DIGIT : value;
+});
 
 /** Text that is not 0x followed by an even number of hexadecimal digits. */
 export class HexError extends Error {
@@ -20,16 +26,16 @@ export function isHex(text: string): text is Hex {
 
 /** The bytes of a 0x string. Throws `HexError` on anything else. For a hash, this is faster than `Uint8Array.fromHex`. */
 export function fromHex(text: string): Uint8Array {
-  if (!isHex(text)) throw new HexError(`not hexadecimal bytes: ${text.slice(0, 80)}`);
-  const out = new Uint8Array((text.length - 2) / 2);
-  for (let i = 0; i < out.length; i++) out[i] = (digit(text, 2 + 2 * i) << 4) | digit(text, 3 + 2 * i);
+  const out = new Uint8Array(Math.max(0, (text.length - 2) >> 1));
+  let seen = text.startsWith("0x") && text.length % 2 === 0 ? 0 : NO_DIGIT;
+  for (let i = 0; i < out.length; i++) {
+    const high = DIGITS[text.charCodeAt(2 + 2 * i)] ?? NO_DIGIT;
+    const low = DIGITS[text.charCodeAt(3 + 2 * i)] ?? NO_DIGIT;
+    seen |= high | low;
+    out[i] = (high << 4) | low;
+  }
+  if (seen >= NO_DIGIT) throw new HexError(`not hexadecimal bytes: ${text.slice(0, 80)}`);
   return out;
-}
-
-/** The value of a valid hexadecimal digit: 0-9 are codes 48 to 57, and the two cases of a letter differ in one bit. */
-function digit(text: string, at: number): number {
-  const code = text.charCodeAt(at);
-  return code < 58 ? code - 48 : (code | 0x20) - 87;
 }
 
 export function concatBytes(...parts: readonly Uint8Array[]): Uint8Array {

@@ -37,7 +37,7 @@ export function hashStruct<Name extends string>(
   values: Readonly<Record<Name, WordValue>>,
 ): Hash {
   const words = struct.members.map((member) => word(member.type, values[member.name]));
-  return keccakHash(concatBytes(typeHash(struct), ...words));
+  return keccakHash(typeHash(struct), ...words);
 }
 
 /** EIP-712 signing digest: keccak256(0x19 ‖ 0x01 ‖ domainSeparator ‖ hashStruct). */
@@ -65,6 +65,9 @@ function word(type: WordType, value: WordValue): Uint8Array {
 export function wordOf(value: bigint): Uint8Array {
   assert(BigInt.asUintN(8 * WORD_BYTES, value) === value, "the value must fit in a word");
   const bytes = new Uint8Array(WORD_BYTES);
-  for (let rest = value, at = WORD_BYTES - 1; rest > 0n; rest >>= 8n, at--) bytes[at] = Number(rest & 0xffn);
+  for (let rest = value, end = WORD_BYTES; rest > 0n; rest >>= 32n, end -= 4) {
+    const part = Number(BigInt.asUintN(32, rest));
+    for (let at = 0; at < 4; at++) bytes[end - 1 - at] = part >>> (8 * at);
+  }
   return bytes;
 }

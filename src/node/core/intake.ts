@@ -5,7 +5,7 @@ import type { SubmitOutcome } from "../../protocol/api/submission.ts";
 import * as Batch from "../../protocol/Batch.ts";
 import { hasRecords } from "../../protocol/Rules.ts";
 import { GENESIS_HEIGHT } from "../../protocol/scalars.ts";
-import { hash as hashOf, isSignedInBatch, type Transaction } from "../../protocol/Transaction.ts";
+import { isSignedInBatch, type Transaction } from "../../protocol/Transaction.ts";
 import type { ChainStore } from "../chain/chainStore.ts";
 import type { Environment } from "../engine/environment.ts";
 import type { Included } from "../engine/included.ts";
@@ -119,8 +119,8 @@ export class Intake {
       const relayed = group.map(async (envelope): Promise<SubmitOutcome> => {
         if (ending !== undefined) return ending;
         if (!isSignedInBatch(envelope)) return this.fromUser({ namespace, envelope: new Uint8Array(envelope) }, sender);
-        const hash = hashOf({ envelope });
-        if (Mempool.knows(this.#ports.pool.mempool, namespace, hash)) return { kind: "duplicate", hash };
+        const { hash, key } = Mempool.hashed({ namespace, envelope });
+        if (Mempool.knows(this.#ports.pool.mempool, key)) return { kind: "duplicate", hash };
         return { kind: "invalid", reason: Batch.NEEDS_OWN_SIGNATURE };
       });
       const given = await Promise.all(relayed);

@@ -1,4 +1,4 @@
-import { hashAt } from "../../base/crypto/hash.ts";
+import { HASH_BYTES, hashAt } from "../../base/crypto/hash.ts";
 import { leafHashes } from "../../base/crypto/merkle.ts";
 import type { Clock } from "../../base/runtime/clock.ts";
 import type { SubmitOutcome } from "../../protocol/api/submission.ts";
@@ -6,6 +6,7 @@ import type { Batch, BatchSignature } from "../../protocol/Batch.ts";
 import type { BlockLimits } from "../../protocol/ClusterConfig.ts";
 import * as HandoverIndex from "../../protocol/HandoverIndex.ts";
 import * as HandoverRecord from "../../protocol/HandoverRecord.ts";
+import { keyAt, keysOf, type Key } from "../../protocol/lookup/key.ts";
 import * as Transaction from "../../protocol/Transaction.ts";
 import { RECENT_MS, type BlockBudget } from "../engine/blockBudget.ts";
 import type { Bandwidth } from "../mempool/bandwidth.ts";
@@ -69,14 +70,14 @@ export function submit(
   if (!claimed.ok) {
     if (!Transaction.isSignedInBatch(transaction.envelope)) return invalid(claimed);
     // A user who has lost the stream can still wait for a transaction that came in a batch.
-    const hash = Transaction.hash(transaction);
-    return Mempool.knows(ports.mempool, transaction.namespace, hash) ? { kind: "duplicate", hash } : invalid(claimed);
+    const { hash, key } = Mempool.hashed(transaction);
+    return Mempool.knows(ports.mempool, key) ? { kind: "duplicate", hash } : invalid(claimed);
   }
   const admission = new Admission(ports, source, sender);
   const charge = admission.find(transaction, claimed.claim);
   // A transaction that is already pending needs no extra space.
   if (charge === undefined && !Mempool.has(ports.mempool, transaction)) return overloaded();
-  const hashed = { ...transaction, hash: Transaction.hash(transaction) };
+  const hashed = Mempool.hashed(transaction);
   const lease = claimed.claim?.lease;
   const refused = admission.add(hashed, claimed.claim, charge);
   return refused ?? { kind: "accepted", transaction: hashed, ...(lease && { lease: lease.id }) };
@@ -109,20 +110,20 @@ export function submitBatch(
   let taken: Extract<SubmitOutcome, { kind: "accepted" }> = { kind: "accepted" };
   let ending: Refused | undefined;
 
-  function judge(given: Transaction.Transaction, leaves: Uint8Array, index: number): SubmitOutcome {
+  function judge(given: Transaction.Transaction, leaves: Uint8Array, index: number, key: Key): SubmitOutcome {
     const fault = faultOf(ports, given);
     if (fault !== undefined) return fault;
     const hash = hashAt(leaves, index);
     const isInBatch = Transaction.isSignedInBatch(given.envelope);
     // Anybody can replay signed transactions, which must not cost a check each.
     const isSigned = !isInBatch && Transaction.usesLease(given.envelope);
-    if (isSigned && Mempool.knows(mempool, namespace, hash)) return { kind: "duplicate", hash };
+    if (isSigned && Mempool.knows(mempool, key)) return { kind: "duplicate", hash };
     const claimed = leases.claim(given, wallMs, isInBatch ? proof?.leaseOf(hash, leaves, index) : undefined);
     if (!claimed.ok) return (ending = invalid(claimed));
     const charge = admission.find(given, claimed.claim);
-    if (charge === undefined && !Mempool.knows(mempool, namespace, hash)) return (ending = overloaded());
+    if (charge === undefined && !Mempool.knows(mempool, key)) return (ending = overloaded());
     // A view would keep the whole message in memory.
-    const transaction = { namespace, envelope: new Uint8Array(given.envelope), hash };
+    const transaction = { namespace, envelope: new Uint8Array(given.envelope), hash, key };
     const refused = admission.add(transaction, claimed.claim, charge);
     if (refused?.kind === "overloaded" || refused?.kind === "not-ready") ending = refused;
     if (refused !== undefined) return refused;
@@ -136,7 +137,8 @@ export function submitBatch(
   const isOpen = (): boolean => ending === undefined;
   for (const slice of slicesOf(envelopes.map((envelope) => ({ namespace, envelope })))) {
     const leaves = leafHashes(isOpen() ? slice.map(({ envelope }) => envelope) : []);
-    for (const [index, transaction] of slice.entries()) outcomes.push(ending ?? judge(transaction, leaves, index));
+    const keys = keysOf(namespace, leaves);
+    slice.forEach((given, index) => outcomes.push(ending ?? judge(given, leaves, index, keyAt(keys, index))));
   }
   return { outcomes, accepted, signed: accepted.length === 0 ? undefined : proof?.verified() };
 }
@@ -154,8 +156,8 @@ function faultOf(
     return { kind: "invalid", reason: `namespace ${String(namespace)} is reserved for the records of handovers` };
   }
   if (envelope.length > maximum) return { kind: "too-large", bytes: envelope.length, maximum };
-  const opened = Transaction.open(envelope);
-  return opened.ok ? undefined : { kind: "invalid", reason: JSON.stringify(opened.fault) };
+  const fault = Transaction.faultOf(envelope);
+  return fault && { kind: "invalid", reason: JSON.stringify(fault) };
 }
 
 /** LOAD-2: finds room for the transactions of one submission. It looks at each queue once, so a batch counts as one transaction. */
@@ -272,7 +274,7 @@ export function acceptForwarded(
   proof?: BatchProof,
 ): boolean | undefined {
   const isMalformed = ({ namespace, envelope }: Transaction.Transaction): boolean =>
-    namespace === HandoverIndex.NAMESPACE || !Transaction.open(envelope).ok;
+    namespace === HandoverIndex.NAMESPACE || Transaction.faultOf(envelope) !== undefined;
   if (transactions.some(isMalformed)) return undefined;
   // UPGRADE-9: the sender may know rules with a higher limit, or may not have seen the handover that closed the records' namespace.
   // Hashing is what costs time, so this comes first.
@@ -281,10 +283,14 @@ export function acceptForwarded(
       envelope.length <= limits.transactionBytesMax && !(hasRecords && namespace === HandoverRecord.NAMESPACE),
   );
   const leaves = leafHashes(wanted.map(({ envelope }) => envelope));
+  const keys = keysOfMixed(wanted, leaves);
   const [wallMs, nowMs] = [BigInt(clock.wallMs()), clock.monotonicMs()];
   let isNew = false;
   for (const [index, transaction] of wanted.entries()) {
     const { namespace, envelope } = transaction;
+    const key = keyAt(keys, index);
+    // Under overload, transactions are forwarded again and again. A signature check for each copy would deepen the overload.
+    if (Transaction.usesLease(envelope) && Mempool.isSettled(mempool, key)) continue;
     const hash = hashAt(leaves, index);
     const signedInBatch = Transaction.isSignedInBatch(envelope) ? proof?.leaseOf(hash, leaves, index) : undefined;
     // The sender may have seen a lease on L1 that this node does not know yet. The transaction then joins the sender's queue.
@@ -292,9 +298,19 @@ export function acceptForwarded(
     const claim = claimed.ok ? claimed.claim : undefined;
     // A view would keep the whole message in memory.
     const isView = envelope.length < envelope.buffer.byteLength;
-    const hashed = { namespace, envelope: isView ? new Uint8Array(envelope) : envelope, hash };
+    const hashed = { namespace, envelope: isView ? new Uint8Array(envelope) : envelope, hash, key };
     const queue = claim?.source ?? queueOf(from, transaction);
     if (Mempool.add(mempool, hashed, queue, nowMs, claim?.untilMs) === undefined) isNew = true;
   }
   return isNew;
+}
+
+/** The keys of transactions whose namespaces may differ. Most follow another one of their namespace. */
+function keysOfMixed(transactions: readonly Transaction.Transaction[], leaves: Uint8Array): Key[] {
+  const keys: Key[] = [];
+  transactions.forEach(({ namespace }, index) => {
+    if (transactions[index + 1]?.namespace === namespace) return;
+    keys.push(...keysOf(namespace, leaves.subarray(HASH_BYTES * keys.length, HASH_BYTES * (index + 1))));
+  });
+  return keys;
 }

@@ -1,6 +1,7 @@
 import type { Clock } from "../../base/runtime/clock.ts";
 import type { BlockLimits } from "../../protocol/ClusterConfig.ts";
 import { LISTED_MAX } from "../../protocol/HandoverIndex.ts";
+import { transactionCount } from "../../protocol/Payload.ts";
 import type { OpenedPayload } from "../mempool/openPayload.ts";
 
 /** A leader's initial budget. */
@@ -105,7 +106,7 @@ const CROWDED_SHARE = 0.8;
 
 /** LOAD-2: whether a block may have been too full for other transactions. */
 export function isCrowded({ bytes, namespaces, listed }: OpenedPayload, limits: BlockLimits): boolean {
-  const transactions = namespaces.reduce((sum, { hashes }) => sum + hashes.length, 0);
+  const transactions = transactionCount(namespaces);
   return (
     bytes.length >= CROWDED_SHARE * Math.min(BUDGET_BYTES_MIN, limits.payloadBytesMax) ||
     transactions >= CROWDED_SHARE * limits.transactionsMax ||

@@ -196,7 +196,19 @@ export class RunningEpoch {
     });
     this.#builder = builder;
     this.#finalizer = new Finalizer(
-      { clock, driver, payloads, builder, indexer, recorder, included, writer, voteLog, signer },
+      {
+        clock,
+        driver,
+        payloads,
+        builder,
+        indexer,
+        recorder,
+        included,
+        writer,
+        voteLog,
+        signer,
+        voteWindow: config.voteWindow,
+      },
       signal,
     );
   }

@@ -29,6 +29,7 @@ export interface FinalizerPorts {
   readonly writer: BlockWriter;
   readonly voteLog: VoteLog;
   readonly signer: Signer;
+  readonly voteWindow: number;
 }
 
 /** Removes the transactions of final blocks from the pool, and stores the blocks in order. */
@@ -87,7 +88,7 @@ export class Finalizer {
       this.#unknown -= unopened.length;
       builder.wake();
     }
-    await voteLog.stored(certificate.vote.epoch, certificate.vote.view);
+    await voteLog.stored(certificate.vote.epoch, certificate.vote.view, this.#ports.voteWindow);
     // SIGN-6: only a recent block shows which epoch is the current one.
     if (clock.wallMs() - Number(newest.timestamp) <= CURRENT_BLOCK_AGE_MS) await signer.confirmEpoch(newest.epoch);
   }

@@ -4,10 +4,9 @@ import { timeLimit } from "../../base/runtime/timeLimit.ts";
 import { LIMITS_MAX } from "../../protocol/ClusterConfig.ts";
 import * as Header from "../../protocol/Header.ts";
 import { GENESIS_HEIGHT, Height } from "../../protocol/scalars.ts";
-import * as Transaction from "../../protocol/Transaction.ts";
 import type { ChainStore } from "../chain/chainStore.ts";
 import * as Mempool from "../mempool/mempool.ts";
-import { keysOf, openPayload, type OpenedPayload } from "../mempool/openPayload.ts";
+import { openPayload, type OpenedPayload } from "../mempool/openPayload.ts";
 import type { Mesh } from "../mesh/mesh.ts";
 import type { Payloads } from "../sync/payloads.ts";
 import { isCrowded } from "./blockBudget.ts";
@@ -44,12 +43,10 @@ export class Included {
     pool.sealing?.finalized(header, opened);
     const { mempool, leases, bandwidth, budget } = pool;
     // LEASE-9: every block refills the leases, even one whose payload is unknown.
-    const paid = leases.finalized({ timestamp, leased: opened?.leased ?? [] }, ({ namespace, hash }) => {
-      return !mempool.included.has(Transaction.keyOf(namespace, hash));
-    });
+    const paid = leases.finalized({ timestamp, leased: opened?.leased ?? [] }, ({ key }) => !mempool.included.has(key));
     if (opened === undefined) return;
     bandwidth.finalized(opened, paid);
-    budget.carried(Mempool.markIncluded(mempool, keysOf(opened), mesh.self));
+    budget.carried(Mempool.markIncluded(mempool, opened.keys, mesh.self));
     if (isCrowded(opened, pool.rules.limits)) Mempool.countCrowded(mempool);
   }
 
@@ -101,7 +98,7 @@ export class Included {
     // Without a payload, this node might include the same transactions again (GOSSIP-3).
     const bytes = await this.payloadOf(Header.hash(header));
     const opened = bytes && openPayload(bytes, header.namespaces, LIMITS_MAX);
-    if (opened !== undefined) Mempool.markIncluded(pool.mempool, keysOf(opened));
+    if (opened !== undefined) Mempool.markIncluded(pool.mempool, opened.keys);
     return opened;
   }
 }

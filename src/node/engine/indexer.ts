@@ -1,4 +1,4 @@
-import type { Hash } from "../../base/crypto/hash.ts";
+import { unpackHashes, type Hash } from "../../base/crypto/hash.ts";
 import { sleep, type Clock } from "../../base/runtime/clock.ts";
 import { keepNewest } from "../../base/runtime/keepNewest.ts";
 import type { Logger } from "../../base/runtime/logger.ts";
@@ -209,5 +209,6 @@ export class Indexer {
 
 /** The transactions in the namespace that is reserved for the index of a handover. */
 function indexesIn({ namespaces }: OpenedPayload): readonly Hash[] {
-  return namespaces.find(({ namespace }) => namespace === HandoverIndex.NAMESPACE)?.hashes ?? [];
+  const leaves = namespaces.find(({ namespace }) => namespace === HandoverIndex.NAMESPACE)?.leaves;
+  return leaves === undefined ? [] : unpackHashes(leaves);
 }

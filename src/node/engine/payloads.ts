@@ -9,6 +9,7 @@ import {
   disperse,
   payloadOf,
   rebuild,
+  rebuildUnchecked,
   shardCount,
   shardLength,
   shardsFor,
@@ -33,8 +34,6 @@ export const BLOCKS_MAX = 256;
 export const EARLY_SHARDS_PER_SEAT_MAX = 4;
 /** DA-7: if no new shard arrives for this long, the node requests the whole payload from other members. */
 export const SHARDS_PAUSE_MS = 50;
-/** From this size, a committee has enough shards that hashing them together is faster. */
-export const DEFERRING_MEMBERS_MIN = 7;
 
 /**
  * LIMIT-3: the largest payload that a leader sends whole. Shards spare the leader's uplink, but cost everyone more
@@ -51,6 +50,8 @@ interface Held {
   readonly header: Header.Header;
   readonly collection: Collection;
   dispersal: Dispersal | undefined;
+  /** Whether `rebuildUnchecked` has been tried. */
+  hasGuessed: boolean;
   opened: OpenedPayload | undefined;
   /** Whether the whole payload came with the proposal, in which case votes carry no shards. */
   whole: boolean;
@@ -188,8 +189,7 @@ export class PayloadKeeper {
 
   /** This node's own shards are verified at once, because its vote waits for them. */
   #collect({ collection }: Held, seat: number, set: ShardSet): ShardFault | undefined {
-    const { seat: own, peers } = this.#members;
-    if (seat !== own && peers.length >= DEFERRING_MEMBERS_MIN) return deferShards(collection, seat, set);
+    if (seat !== this.#members.seat) return deferShards(collection, seat, set);
     for (const shard of set.shards) {
       const fault = addShard(collection, set.payloadLengthBytes, shard);
       if (fault !== undefined) return fault;
@@ -239,6 +239,7 @@ export class PayloadKeeper {
       header,
       collection: createCollection(header.payload, this.#members.layout),
       dispersal: undefined,
+      hasGuessed: false,
       opened: undefined,
       whole: false,
       wanted: false,
@@ -297,6 +298,12 @@ export class PayloadKeeper {
     return { payloadLengthBytes: held.collection.payloadLengthBytes, shards: present };
   }
 
+  /** DA-8: the seat that built the block for this view, and so needs no shards of it. */
+  builderIn(block: Hash, view: View): number | undefined {
+    const header = this.#held.get(block)?.header;
+    return header?.viewNumber === view ? header.proposer : undefined;
+  }
+
   /** The payload of a block that is not final yet, if it is valid. */
   opened(block: Hash): OpenedPayload | undefined {
     const held = this.#held.get(block);
@@ -324,9 +331,17 @@ export class PayloadKeeper {
 
   #advance(held: Held): void {
     if (!held.isDue || held.saved !== undefined || held.verdict !== undefined) return;
+    const { collection } = held;
+    if (held.dispersal === undefined && shardCount(collection) < collection.layout.needed) return;
+    // DA-3: only one attempt goes without the proofs, so false shards cannot multiply the work.
+    if (held.dispersal === undefined && !held.hasGuessed) {
+      held.hasGuessed = true;
+      held.dispersal = rebuildUnchecked(collection);
+      if (held.dispersal !== undefined) collection.deferred.clear();
+    }
     if (held.dispersal === undefined) {
-      if (shardCount(held.collection) >= held.collection.layout.needed) this.#verifiedShards(held);
-      const rebuilt = rebuild(held.collection);
+      this.#verifiedShards(held);
+      const rebuilt = rebuild(collection);
       if (rebuilt.outcome === "pending") return;
       if (rebuilt.outcome === "bad-encoding") {
         this.#conclude(held, "invalid");

@@ -1,5 +1,6 @@
 import type { BlockLimits } from "../../protocol/ClusterConfig.ts";
 import type { Header } from "../../protocol/Header.ts";
+import type { Key } from "../../protocol/lookup/key.ts";
 import type { CommitteeId } from "../../protocol/scalars.ts";
 import type { Transaction } from "../../protocol/Transaction.ts";
 import type { HashedTransaction } from "../mempool/mempool.ts";
@@ -27,7 +28,7 @@ export interface NextBlock {
 
 export interface SealingPlan {
   /** The mempool keys of the seals that must stay out of the block. */
-  readonly withheld: readonly string[];
+  readonly withheld: readonly Key[];
   /** The limits that are left for transactions from the mempool. */
   readonly limits: BlockLimits;
   /** Adds the openings, and the rosters that the chosen seals name. */

@@ -8,6 +8,8 @@ import { voteLogEntry, type VoteLogEntry } from "./voteLogEntry.ts";
 
 /** Buffered certificates are flushed to the store once there are this many. */
 export const UNARCHIVED_MAX = 4_096;
+/** Certificates wait in the journal for up to this many views, which spares most blocks a second durable write to the store. */
+export const WAITING_VIEWS_MAX = 16;
 
 export type Journal = Pick<WriteAheadLog, "append" | "sync" | "replay" | "truncateBelow" | "nextIndex">;
 
@@ -105,6 +107,8 @@ export class VoteLog {
       await this.#archiveMany();
       if (of === epoch && (await this.#isBacked(record))) records.push(record);
     }
+    // Consensus does not recover the certificates of final views, so only the store can serve them.
+    await this.archive();
     return records;
   }
 
@@ -130,8 +134,16 @@ export class VoteLog {
     await this.#truncateBelow(this.#journal.nextIndex);
   }
 
-  /** Called once the block of `view` is stored. Archives certificates, and discards all records up to this view. */
-  async stored(epoch: Epoch, view: View): Promise<void> {
+  /**
+   * Called once the block of `view` is stored. Archives certificates, and discards all records up to this view. That can wait while the
+   * certificates are all in the newer half of `voteWindow`, because consensus still serves those from memory.
+   */
+  async stored(epoch: Epoch, view: View, voteWindow = 0): Promise<void> {
+    const lowest = view - BigInt(Math.min(WAITING_VIEWS_MAX, Math.floor(voteWindow / 2)));
+    const isHeld = ({ vote }: Certificate.Certificate): boolean => vote.epoch === epoch && vote.view > lowest;
+    // An epoch may be shorter than the wait, so what an earlier one has left must not wait again.
+    const mayWait = voteWindow > 0 && this.#marks[0]?.epoch === epoch;
+    if (mayWait && this.#unarchived.length > 0 && this.#unarchived.every(isHeld)) return;
     await this.archive();
     const kept = this.#marks.findIndex((mark) => mark.epoch > epoch || (mark.epoch === epoch && mark.view > view));
     if (kept === -1) return;

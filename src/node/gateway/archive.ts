@@ -1,6 +1,7 @@
 import { equalBytes } from "../../base/codec/hex.ts";
 import { HASH_BYTES, hashBytes, hashFromBytes, type Hash } from "../../base/crypto/hash.ts";
 import { assert, expectPresent } from "../../base/runtime/assert.ts";
+import { keepNewest, setNewest } from "../../base/runtime/keepNewest.ts";
 import type { BlockSummary, Extent, FinalizationQuery } from "../../protocol/api/history.ts";
 import type { ActivityPeriod } from "../../protocol/api/search.ts";
 import type * as Certificate from "../../protocol/Certificate.ts";
@@ -33,11 +34,15 @@ const COMMIT_BLOCKS = 256;
 const COMMIT_TRANSACTIONS = 20_000;
 /** The maximum number of rows that one `prune` call deletes from each table. */
 export const PRUNED_MAX = 10_000;
+/** Every receipt needs its block, and every block its committee, so the newest of each stay in memory. */
+const RECENT_MAX = 16;
+/** Every new block needs the peaks of the history tree. */
+const HISTORY_NODES_MAX = 256;
 const SQL_INTEGER_MAX = 2n ** 63n - 1n;
 
 /** A final block with the contents of its payload, unless that was pruned. */
 export interface ArchivedBlock extends Records.FinalBlock {
-  readonly contents: readonly Omit<Payload.NamespaceContents, "hashes">[] | undefined;
+  readonly contents: Payload.Contents | undefined;
   /** See `BlockSummary`. */
   readonly finalMs?: number;
 }
@@ -69,6 +74,9 @@ export class Archive {
   readonly #history: HistoryTree.HashLog;
   readonly #places: PlaceIndex;
   #tip: Records.FinalBlock | undefined;
+  readonly #recent = new Map<Height, Records.FinalBlock>();
+  readonly #committees = new Map<CommitteeId, Committee.Committee>();
+  readonly #historyNodes = new Map<number, Uint8Array>();
   #uncommitted = { blocks: 0, transactions: 0 };
 
   private constructor(database: IndexDatabase, indexesEthereum: boolean) {
@@ -77,8 +85,10 @@ export class Archive {
     this.#history = {
       read: (positions) => Promise.resolve(positions.map((position) => this.#historyNode(position))),
       write: (position, hashes) => {
-        for (const [i, hash] of hashes.entries())
+        for (const [i, hash] of hashes.entries()) {
           this.#database.run("INSERT INTO history VALUES (?, ?)", position + i, hash);
+          setNewest(this.#historyNodes, position + i, hash, HISTORY_NODES_MAX);
+        }
         return Promise.resolve();
       },
     };
@@ -155,6 +165,8 @@ export class Archive {
   #insert({ header, place, contents, finalMs }: ArchivedBlock, hash: Uint8Array): void {
     const { height, epoch } = header;
     this.#database.run("INSERT INTO blocks VALUES (?, ?, ?)", height, hash, Records.block.encode({ header, place }));
+    this.#recent.set(height, { header, place });
+    keepNewest(this.#recent, RECENT_MAX);
     if (Header.isHandover(header)) this.#database.run("INSERT INTO handovers VALUES (?, ?)", epoch, height);
     this.#uncommitted.blocks += 1;
     if (contents === undefined) return;
@@ -186,7 +198,7 @@ export class Archive {
       const { startedAt, committee, finalizations, active } = observed(known, [first, ...others], own);
       const sql = "INSERT OR REPLACE INTO epochs VALUES (?, ?, ?, ?, ?)";
       this.#database.run(sql, epoch, startedAt, committee, finalizations, active);
-      this.#database.run("DELETE FROM epochs WHERE epoch <= ?", epoch - BigInt(EPOCHS_MAX));
+      if (known === undefined) this.#database.run("DELETE FROM epochs WHERE epoch <= ?", epoch - BigInt(EPOCHS_MAX));
     }
   }
 
@@ -197,6 +209,8 @@ export class Archive {
 
   /** Keeps only the first `size` blocks. Used when the chain is resumed from an earlier block. */
   truncate(size: bigint): void {
+    this.#recent.clear();
+    this.#historyNodes.clear();
     this.#database.begin();
     this.#database.run("DELETE FROM blocks WHERE height >= ?", size);
     this.#database.run("DELETE FROM finalizations WHERE height >= ?", size);
@@ -230,9 +244,11 @@ export class Archive {
 
   blockAt(height: Height): Records.FinalBlock | undefined {
     if (height === this.#tip?.header.height) return this.#tip;
-    const block = this.#database.get(blockIn, "SELECT * FROM blocks WHERE height = ?", sqlInteger(height));
-    if (block === undefined && height < this.size) this.#database.damaged(`block ${String(height)} is missing`);
-    return block;
+    this.#database.check();
+    if (height >= this.size) return undefined;
+    const block =
+      this.#recent.get(height) ?? this.#database.get(blockIn, "SELECT * FROM blocks WHERE height = ?", height);
+    return block ?? this.#database.damaged(`block ${String(height)} is missing`);
   }
 
   /** Updates the location of a block's payload. */
@@ -243,10 +259,13 @@ export class Archive {
       Records.block.encode({ header, place }),
       header.height,
     );
+    this.#recent.delete(header.height);
     if (header.height === this.#tip?.header.height) this.#tip = { header, place };
   }
 
   heightOf(hash: Hash): Height | undefined {
+    this.#database.check();
+    for (const { header } of this.#recent.values()) if (Header.hash(header) === hash) return header.height;
     return this.#database.get(heightIn, "SELECT height FROM blocks WHERE hash = ?", hashBytes(hash));
   }
 
@@ -336,17 +355,29 @@ export class Archive {
   }
 
   #historyNode(position: number): Uint8Array {
-    const hash = this.#database.get(hashIn, "SELECT hash FROM history WHERE position = ?", position);
-    return hash ?? this.#database.damaged(`history node ${String(position)} is missing`);
+    this.#database.check();
+    const hash =
+      this.#historyNodes.get(position) ??
+      this.#database.get(hashIn, "SELECT hash FROM history WHERE position = ?", position) ??
+      this.#database.damaged(`history node ${String(position)} is missing`);
+    setNewest(this.#historyNodes, position, hash, HISTORY_NODES_MAX);
+    return hash;
   }
 
   committee(id: CommitteeId): Committee.Committee | undefined {
     const read = (row: Row) => Records.committee.decode(bytesIn(row, "record"));
-    return this.#database.get(read, "SELECT record FROM committees WHERE id = ?", sqlInteger(id));
+    this.#database.check();
+    const committee =
+      this.#committees.get(id) ??
+      this.#database.get(read, "SELECT record FROM committees WHERE id = ?", sqlInteger(id));
+    if (committee !== undefined) this.#committees.set(id, committee);
+    keepNewest(this.#committees, RECENT_MAX);
+    return committee;
   }
 
   saveCommittee(committee: Committee.Committee): void {
     this.#database.begin();
+    this.#committees.delete(committee.id);
     const record = Records.committee.encode(committee);
     this.#database.run("INSERT OR REPLACE INTO committees VALUES (?, ?)", committee.id, record);
   }

@@ -1,6 +1,7 @@
 import type { Duplex } from "node:stream";
 
 import { structured } from "../../base/codec/structured.ts";
+import { expectPresent } from "../../base/runtime/assert.ts";
 import { FrameError, readFrames, writeFrame } from "../../base/runtime/frames.ts";
 import type { SubmitOutcome } from "../../protocol/api/submission.ts";
 import { OFFER_BYTES_MAX } from "../../protocol/api/submissionStream.ts";
@@ -13,7 +14,7 @@ import type { Transaction } from "../../protocol/Transaction.ts";
 import type { RecordProof } from "../../protocol/upgrades/recordProof.ts";
 import type { FinalBlock } from "../chain/records.ts";
 import { decodeRequest, encodeRequest, REQUEST_OVERHEAD_BYTES, type ChannelRequest } from "./channelRequest.ts";
-import type { GatewayHost, GatewaySettings, NodeUpdate } from "./link.ts";
+import type { GatewayHost, GatewaySettings, NodeUpdate, Reports } from "./link.ts";
 
 /**
  * The channel between a node and its gateway. Only the gateway sends requests, so the number of requests in flight
@@ -40,6 +41,9 @@ export class NodeFault extends Error {
 const ANSWERED = 0;
 const FAILED = 1;
 
+/** An update leaves out its reports if they are those of the last one. */
+type SentUpdate = Omit<NodeUpdate, keyof Reports> & { readonly reports: Reports | undefined };
+
 interface PendingRequest {
   readonly answered: (value: Uint8Array) => void;
   readonly failed: (error: Error) => void;
@@ -52,6 +56,7 @@ export class NodeChannel implements GatewayHost {
   #number = 0;
   #submittedBytes = 0;
   #restoring = 0;
+  #reports: Reports | undefined;
 
   constructor(stream: Duplex) {
     this.#stream = stream;
@@ -94,8 +99,10 @@ export class NodeChannel implements GatewayHost {
     return this.#ask({ type: "failed", reason, isDamage });
   }
 
-  poll(from: Height, evidence: number): Promise<NodeUpdate> {
-    return this.#ask({ type: "poll", from, evidence });
+  async poll(from: Height, evidence: number): Promise<NodeUpdate> {
+    const { reports = this.#reports, ...update } = await this.#ask<SentUpdate>({ type: "poll", from, evidence });
+    this.#reports = expectPresent(reports, "the reports of the first update");
+    return { ...update, ...this.#reports };
   }
 
   committee(id: CommitteeId): Promise<Committee | undefined> {
@@ -166,6 +173,7 @@ function creditOfBatch(batch: Batch.Batch): number {
 export function serveGateway(stream: Duplex, transactionBytesMax: number, host: GatewayHost): void {
   let submittedBytes = 0;
   let requests = 0;
+  const poll = sparingPoll(host);
   readFrames(stream, Math.max(transactionBytesMax, OFFER_BYTES_MAX) + REQUEST_OVERHEAD_BYTES, (bytes) => {
     const { number, request } = decodeRequest(bytes, transactionBytesMax);
     const credit =
@@ -185,7 +193,7 @@ export function serveGateway(stream: Duplex, transactionBytesMax: number, host: 
       head[4] = outcome;
       if (!stream.destroyed) writeFrame(stream, Buffer.concat([head, structured().encode(value)]));
     };
-    answer(host, request).then(
+    answer(host, poll, request).then(
       (value) => {
         send(ANSWERED, value);
       },
@@ -196,7 +204,20 @@ export function serveGateway(stream: Duplex, transactionBytesMax: number, host: 
   });
 }
 
-function answer(host: GatewayHost, request: ChannelRequest): Promise<unknown> {
+type SparingPoll = (from: Height, evidence: number) => Promise<SentUpdate>;
+
+function sparingPoll(host: GatewayHost): SparingPoll {
+  let sent: Reports | undefined;
+  return async (from, evidence) => {
+    const { health, resume, upgrades, versions, ...update } = await host.poll(from, evidence);
+    const isSame =
+      sent?.health === health && sent.resume === resume && sent.upgrades === upgrades && sent.versions === versions;
+    sent = { health, resume, upgrades, versions };
+    return { ...update, reports: isSame ? undefined : sent };
+  };
+}
+
+function answer(host: GatewayHost, poll: SparingPoll, request: ChannelRequest): Promise<unknown> {
   switch (request.type) {
     case "settings":
       return host.settings();
@@ -207,7 +228,7 @@ function answer(host: GatewayHost, request: ChannelRequest): Promise<unknown> {
     case "failed":
       return host.failed(request.reason, request.isDamage);
     case "poll":
-      return host.poll(request.from, request.evidence);
+      return poll(request.from, request.evidence);
     case "submit":
       return host.submit(request.transaction, request.sender);
     case "batch":

@@ -34,6 +34,9 @@ export interface NodeUpdate {
   readonly versions: Versions;
 }
 
+/** The parts of an update that rarely change. */
+export type Reports = Pick<NodeUpdate, "health" | "resume" | "upgrades" | "versions">;
+
 /** The gateway's requests to its node. Each gets exactly one response, so neither side can flood the other. */
 export interface NodeLink {
   /** Long-polls for blocks at or above `from`, for at most `LONG_POLL_MS`. */

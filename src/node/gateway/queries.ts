@@ -1,11 +1,12 @@
 import { HASH_BYTES } from "../../base/crypto/hash.ts";
 import { assert, expectPresent } from "../../base/runtime/assert.ts";
-import { keepNewest } from "../../base/runtime/keepNewest.ts";
 import type { GatewayQueries } from "../../protocol/api/gatewayQueries.ts";
 import type { FinalizationQuery, FinalizedBlock } from "../../protocol/api/history.ts";
 import type { SubmitOutcome, TransactionPlace } from "../../protocol/api/submission.ts";
 import * as Certificate from "../../protocol/Certificate.ts";
 import * as Header from "../../protocol/Header.ts";
+import { keyOf } from "../../protocol/lookup/key.ts";
+import { RecentKeys } from "../../protocol/lookup/recentKeys.ts";
 import type { FinalizedHeader } from "../../protocol/lightclient/finalizedHeader.ts";
 import * as Transaction from "../../protocol/Transaction.ts";
 import type { FinalBlock } from "../chain/records.ts";
@@ -17,7 +18,7 @@ import type { EthereumIndexer } from "./search/ethereumIndexer.ts";
 import { searchQueries } from "./search/searchQueries.ts";
 import { storedPayload } from "./storedPayload.ts";
 
-/** The maximum number of transactions tracked as pending. */
+/** How many transactions are tracked as pending, at least. */
 export const PENDING_MAX = 65_536;
 /** The maximum number of evidence entries per response. */
 export const EVIDENCE_PAGE_MAX = 1_000;
@@ -25,7 +26,7 @@ export const EVIDENCE_PAGE_MAX = 1_000;
 /** Serves queries from the archive. The node is needed only for submissions and corrupt payloads. */
 export function createQueries(ports: FollowerPorts, follower: Follower, indexer?: EthereumIndexer): GatewayQueries {
   const { archive, node } = ports;
-  const pending = new Set<string>();
+  const pending = new RecentKeys(PENDING_MAX);
   const shield = new Shield(ports.clock);
   // A transaction that a resume has removed is not pending, even if nobody had asked for it since it became final.
   follower.watch(({ kind }) => {
@@ -38,7 +39,7 @@ export function createQueries(ports: FollowerPorts, follower: Follower, indexer?
     hash = Transaction.hash(transaction),
   ): Promise<SubmitOutcome> {
     if (archive.placeOf(transaction.namespace, hash) !== undefined) return { kind: "duplicate", hash };
-    const key = Transaction.keyOf(transaction.namespace, hash);
+    const key = keyOf(transaction.namespace, hash);
     const shielded = Shield.senderOf(sender, [transaction.envelope]);
     // A transaction that is already pending needs no room.
     const refusal = pending.has(key) ? undefined : shield.refusal(shielded);
@@ -46,13 +47,12 @@ export function createQueries(ports: FollowerPorts, follower: Follower, indexer?
     const outcome = await node.submit(transaction, sender);
     shield.heard(shielded, [outcome]);
     if (outcome.kind === "accepted" || outcome.kind === "duplicate") pending.add(key);
-    keepNewest(pending, PENDING_MAX);
     return outcome;
   }
 
   function transaction(...[namespace, hash]: Parameters<GatewayQueries["transaction"]>): TransactionPlace {
     const place = archive.placeOf(namespace, hash);
-    const key = Transaction.keyOf(namespace, hash);
+    const key = keyOf(namespace, hash);
     if (place === undefined) return { kind: pending.has(key) ? "pending" : "unknown" };
     pending.delete(key);
     return { kind: "finalized", ...place };
@@ -80,7 +80,6 @@ export function createQueries(ports: FollowerPorts, follower: Follower, indexer?
           const kind = outcomes[position]?.kind;
           if (kind === "accepted" || kind === "duplicate") pending.add(key);
         }
-        keepNewest(pending, PENDING_MAX);
         return outcomes;
       },
       watch: (listener) =>

@@ -2,7 +2,7 @@ import { decodeAll } from "../../base/codec/reader.ts";
 import { Writer } from "../../base/codec/writer.ts";
 import { HASH_BYTES } from "../../base/crypto/hash.ts";
 import type { BlockSummary } from "../../protocol/api/history.ts";
-import type { NamespaceContents } from "../../protocol/Payload.ts";
+import type { Contents } from "../../protocol/Payload.ts";
 import { NamespaceId } from "../../protocol/scalars.ts";
 
 /** The number and size of a block's transactions, which are stored so that explorers do not need the payload. */
@@ -11,10 +11,7 @@ const NAMESPACES_MAX = 10_000;
 /** The sentinel for an unknown time to finality. */
 const UNKNOWN_MS = 0;
 
-export function summaryOf(
-  contents: readonly Omit<NamespaceContents, "hashes">[],
-  finalMs: number | undefined,
-): BlockSummary {
+export function summaryOf(contents: Contents, finalMs: number | undefined): BlockSummary {
   const namespaces = contents.map(({ namespace, leaves, bytes }) => ({
     namespace,
     transactions: leaves.length / HASH_BYTES,

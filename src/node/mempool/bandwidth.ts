@@ -3,6 +3,7 @@ import { setNewest } from "../../base/runtime/keepNewest.ts";
 import { TokenBucket } from "../../base/runtime/tokenBucket.ts";
 import { SEATS_MAX } from "../../protocol/Committee.ts";
 import type { Lease } from "../../protocol/Lease.ts";
+import { transactionCount } from "../../protocol/Payload.ts";
 import type { Transaction } from "../../protocol/Transaction.ts";
 import { ENTRY_BYTES } from "./mempool.ts";
 import type { OpenedPayload } from "./openPayload.ts";
@@ -64,7 +65,7 @@ export class Bandwidth {
 
   /** Called for each final block. `paid` are its transactions that were charged to a lease. */
   finalized({ bytes: payload, namespaces }: OpenedPayload, paid: readonly Transaction[]): void {
-    const transactions = namespaces.reduce((sum, { hashes }) => sum + hashes.length, 0) - paid.length;
+    const transactions = transactionCount(namespaces) - paid.length;
     const bytes = payload.length - paid.reduce((sum, { envelope }) => sum + envelope.length, 0);
     const lowest = (-DEBT_MS_MAX * this.#free.perSecond) / 1_000;
     this.#free.take(bytes + transactions * ENTRY_BYTES, this.#clock.monotonicMs(), lowest);

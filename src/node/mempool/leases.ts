@@ -1,14 +1,16 @@
 import { verifyEd25519Native } from "../../base/crypto/ed25519Native.ts";
 import type { Hash } from "../../base/crypto/hash.ts";
+import { assert } from "../../base/runtime/assert.ts";
 import { TokenBucket } from "../../base/runtime/tokenBucket.ts";
 import * as Batch from "../../protocol/Batch.ts";
+import type { Key } from "../../protocol/lookup/key.ts";
 import type { Lease } from "../../protocol/Lease.ts";
 import type { NamespaceId } from "../../protocol/scalars.ts";
 import * as Transaction from "../../protocol/Transaction.ts";
 
 /** A transaction in a block that names a lease. */
 export interface LeasedTransaction extends Transaction.Transaction {
-  readonly hash: Hash;
+  readonly key: Key;
 }
 
 export interface LeasedBlock {
@@ -42,6 +44,15 @@ interface Account {
   readonly bucket: TokenBucket;
 }
 
+/** The lease and the expiry that an envelope names, which all envelopes of a batch share. */
+interface Terms extends Omit<Transaction.LeaseUse, "signature"> {
+  readonly bytes: Uint8Array;
+  readonly account: Account | undefined;
+}
+
+/** The tag, the lease and the expiry. */
+const TERMS_BYTES = 17;
+
 /**
  * Tracks who may use each lease and how much bandwidth it has left. Only final blocks change the buckets, so all
  * leaders agree on them, except in the first second after startup.
@@ -54,6 +65,7 @@ export class LeaseBook {
   /** The header time of the newest final block. */
   #newestMs: bigint | undefined;
   #chargedBytes = 0;
+  #lastTerms: Terms | undefined;
 
   constructor(genesis: Hash) {
     this.#genesis = genesis;
@@ -68,6 +80,7 @@ export class LeaseBook {
   replace(leases: readonly Lease[]): void {
     const before = new Map(this.#accounts);
     this.#accounts.clear();
+    this.#lastTerms = undefined;
     for (const lease of leases) {
       const bucket = before.get(lease.id)?.bucket ?? new TokenBucket(lease.bytesPerSecond, BUCKET_MS);
       bucket.perSecond = lease.bytesPerSecond;
@@ -81,11 +94,9 @@ export class LeaseBook {
    * submitter has signed the transaction with its batch.
    */
   claim(transaction: Transaction.Transaction, nowMs: bigint, signedInBatch?: bigint): ClaimResult {
-    if (!Transaction.usesLease(transaction.envelope)) return { ok: true, claim: undefined };
-    const opened = Transaction.open(transaction.envelope);
-    const use = opened.ok ? opened.use : undefined;
-    const account = use === undefined ? undefined : this.#accounts.get(use.lease);
-    if (!opened.ok || use === undefined) return { ok: true, claim: undefined };
+    const use = this.#termsOf(transaction.envelope);
+    if (use === undefined) return { ok: true, claim: undefined };
+    const { account } = use;
     if (use.expiryMs > nowMs + EXPIRY_MS_MAX) {
       return { ok: false, reason: `the expiry must be within ${String(EXPIRY_MS_MAX)} ms from now` };
     }
@@ -98,12 +109,12 @@ export class LeaseBook {
     if (Transaction.isSignedInBatch(transaction.envelope)) {
       // LEASE-18: header time never goes back, so no block can charge the lease for this any more.
       if (use.expiryMs < (this.#newestMs ?? 0n)) return { ok: true, claim: undefined };
-      if (opened.data.length > Batch.SIGNED_DATA_BYTES_MAX) {
+      if (transaction.envelope.length - Transaction.LEASED_OVERHEAD_BYTES > Batch.SIGNED_DATA_BYTES_MAX) {
         const reason = `data of more than ${String(Batch.SIGNED_DATA_BYTES_MAX)} bytes needs its own lease signature`;
         return { ok: false, reason };
       }
       if (signedInBatch !== use.lease) return notSigned(use.lease, "a batch with this transaction");
-    } else if (!this.#isSigned(account, transaction, opened.data, use)) return notSigned(use.lease, "this");
+    } else if (!this.#isSigned(account, transaction)) return notSigned(use.lease, "this");
     if (use.expiryMs <= nowMs || !isActive(account.lease, nowMs)) return { ok: true, claim: undefined };
     return { ok: true, claim: { lease: account.lease, source: account.source, untilMs: use.expiryMs } };
   }
@@ -122,23 +133,28 @@ export class LeaseBook {
 
   /** The lease that `covers` finds. */
   leaseNamedBy(transaction: Transaction.Transaction, timestamp: bigint): Lease | undefined {
-    return this.#named(transaction, timestamp)?.account.lease;
+    return this.#named(transaction, timestamp)?.lease;
   }
 
-  #named({ namespace, envelope }: Transaction.Transaction, timestamp: bigint) {
-    const opened = Transaction.open(envelope);
-    if (!opened.ok || opened.use === undefined || opened.use.expiryMs < timestamp) return undefined;
-    const account = this.#accounts.get(opened.use.lease);
-    if (account?.lease.namespace !== namespace || !isActive(account.lease, timestamp)) return undefined;
-    return { account, data: opened.data, use: opened.use };
+  #named({ namespace, envelope }: Transaction.Transaction, timestamp: bigint): Account | undefined {
+    const terms = this.#termsOf(envelope);
+    if (terms === undefined || terms.expiryMs < timestamp) return undefined;
+    const { account } = terms;
+    return account?.lease.namespace === namespace && isActive(account.lease, timestamp) ? account : undefined;
   }
 
-  #isSigned(
-    { lease }: Account,
-    { namespace }: Transaction.Transaction,
-    data: Uint8Array,
-    use: Transaction.LeaseUse,
-  ): boolean {
+  /** Undefined if the envelope names no lease, or is malformed. */
+  #termsOf(envelope: Uint8Array): Terms | undefined {
+    if (!Transaction.usesLease(envelope) || Transaction.faultOf(envelope) !== undefined) return undefined;
+    const last = this.#lastTerms;
+    if (last !== undefined && startsWith(envelope, last.bytes)) return last;
+    const { lease, expiryMs } = opened(envelope).use;
+    const bytes = new Uint8Array(envelope.subarray(0, TERMS_BYTES));
+    return (this.#lastTerms = { bytes, lease, expiryMs, account: this.#accounts.get(lease) });
+  }
+
+  #isSigned({ lease }: Account, { namespace, envelope }: Transaction.Transaction): boolean {
+    const { data, use } = opened(envelope);
     const message = Transaction.leaseMessage(this.#genesis, namespace, data, use);
     return verifyEd25519Native(lease.submitter, message, use.signature);
   }
@@ -155,17 +171,15 @@ export class LeaseBook {
     const charged: LeasedTransaction[] = [];
     this.#filledMs += fillMs(this.#newestMs ?? timestamp, timestamp);
     this.#newestMs = timestamp;
-    const checked = new Set<bigint>();
+    const checked = new Set<Account>();
     for (const transaction of leased) {
-      const named = this.#named(transaction, timestamp);
-      if (named === undefined || !isNew(transaction)) continue;
-      const { account, data, use } = named;
-      const { lease } = use;
+      const account = this.#named(transaction, timestamp);
+      if (account === undefined || !isNew(transaction)) continue;
       const level = account.bucket.level(this.#filledMs);
       const rest = level - transaction.envelope.length;
-      if (level <= 0 || checked.has(lease)) continue;
-      if (rest < 0) checked.add(lease);
-      if (rest < 0 && !this.#isSigned(account, transaction, data, use)) continue;
+      if (level <= 0 || checked.has(account)) continue;
+      if (rest < 0) checked.add(account);
+      if (rest < 0 && !this.#isSigned(account, transaction)) continue;
       account.bucket.take(transaction.envelope.length, this.#filledMs);
       this.#chargedBytes += transaction.envelope.length;
       charged.push(transaction);
@@ -178,11 +192,11 @@ export class LeaseBook {
    * ancestors.
    */
   allowances(nowMs: bigint, above: readonly LeasedBlock[]): Map<string, number> {
-    const used = new Map<bigint, number>();
+    const used = new Map<Account, number>();
     for (const { leased, timestamp } of above) {
       for (const transaction of leased) {
-        const lease = this.#named(transaction, timestamp)?.use.lease;
-        if (lease !== undefined) used.set(lease, (used.get(lease) ?? 0) + transaction.envelope.length);
+        const account = this.#named(transaction, timestamp);
+        if (account !== undefined) used.set(account, (used.get(account) ?? 0) + transaction.envelope.length);
       }
     }
     let filledMs = this.#filledMs;
@@ -196,11 +210,22 @@ export class LeaseBook {
       const { id } = account.lease;
       const level = account.bucket.level(filledMs);
       // The claims in these blocks are unverified, so they can reduce the allowance but never exhaust it.
-      const left = Math.max(1, level - (used.get(id) ?? 0));
+      const left = Math.max(1, level - (used.get(account) ?? 0));
       if (level > 0 && isActive(account.lease, nowMs)) allowances.set(sourceOf(id), left);
     }
     return allowances;
   }
+}
+
+function opened(envelope: Uint8Array): { readonly data: Uint8Array; readonly use: Transaction.LeaseUse } {
+  const result = Transaction.open(envelope);
+  assert(result.ok && result.use !== undefined, "the envelope must name a lease");
+  return { data: result.data, use: result.use };
+}
+
+function startsWith(bytes: Uint8Array, prefix: Uint8Array): boolean {
+  for (let at = 0; at < prefix.length; at++) if (bytes[at] !== prefix[at]) return false;
+  return true;
 }
 
 function notSigned(lease: bigint, what: string): ClaimResult {

@@ -3,13 +3,22 @@ import { crc32 } from "node:zlib";
 import type { Hash } from "../../base/crypto/hash.ts";
 import { expectPresent } from "../../base/runtime/assert.ts";
 import * as HandoverIndex from "../../protocol/HandoverIndex.ts";
+import { keyOf, type Key } from "../../protocol/lookup/key.ts";
+import { KeyMap } from "../../protocol/lookup/keyMap.ts";
+import { RecentKeys } from "../../protocol/lookup/recentKeys.ts";
+import { LOOKED_UP_BYTES_MIN } from "../../protocol/Payload.ts";
 import type { NamespaceId } from "../../protocol/scalars.ts";
-import { hash as transactionHash, keyOf, type Transaction } from "../../protocol/Transaction.ts";
-import { FinalKeys } from "./finalKeys.ts";
+import { hash as transactionHash, type Transaction } from "../../protocol/Transaction.ts";
 
 /** A transaction with its `Transaction.hash`. */
 export interface HashedTransaction extends Transaction {
   readonly hash: Hash;
+  readonly key: Key;
+}
+
+export function hashed({ namespace, envelope }: Transaction): HashedTransaction {
+  const hash = transactionHash({ envelope });
+  return { namespace, envelope, hash, key: keyOf(namespace, hash) };
 }
 
 export interface Limits {
@@ -33,12 +42,9 @@ export const DEFAULT_LIMITS: Limits = {
 /** The overhead charged for each transaction, so that tiny ones cannot exhaust memory. */
 export const ENTRY_BYTES = 512;
 
-/** A shorter envelope is hashed faster than it is looked up. */
-export const LOOKED_UP_BYTES_MIN = 1_024;
-
 interface Entry {
   readonly transaction: HashedTransaction;
-  readonly key: string;
+  readonly key: Key;
   readonly source: string;
   /** When the lease authorization expires, in milliseconds since the Unix epoch. Zero if there is none. */
   readonly leasedUntilMs: bigint;
@@ -62,13 +68,12 @@ interface Queue {
 /** A node's pending transactions. Only the functions in this module modify it. */
 export interface Mempool {
   limits: Limits;
-  /** Keyed by `keyOf`. */
-  readonly entries: Map<string, Entry>;
+  readonly entries: KeyMap<Entry>;
   /** The newest pending transaction for each checksum. */
   readonly byChecksum: Map<number, HashedTransaction>;
   /** A queue for each node that sends transactions, for this node's own users, and for each lease. */
   readonly queues: Map<string, Queue>;
-  readonly included: FinalKeys;
+  readonly included: RecentKeys;
   bytes: number;
   nextSequence: number;
   /** The number of final blocks that were nearly full. */
@@ -89,10 +94,10 @@ export type Refusal =
 export function createMempool(limits: Limits = DEFAULT_LIMITS): Mempool {
   return {
     limits,
-    entries: new Map(),
+    entries: new KeyMap(),
     byChecksum: new Map(),
     queues: new Map(),
-    included: new FinalKeys(limits.maxIncluded),
+    included: new RecentKeys(limits.maxIncluded),
     bytes: 0,
     nextSequence: 0,
     crowded: 0,
@@ -111,13 +116,12 @@ export function add(
   nowMs: number,
   leasedUntilMs = 0n,
 ): Refusal | undefined {
-  const { namespace, hash, envelope } = transaction;
+  const { key, hash, envelope } = transaction;
   const { limits } = pool;
-  const key = keyOf(namespace, hash);
-  const pending = pool.entries.get(key);
+  const held = pool.entries.get(key);
   // LEASE-17: whoever delivers a transaction first, but without its batch's signature, cannot keep it out of its lease's queue.
-  const isPromoted = pending?.leasedUntilMs === 0n && leasedUntilMs > 0n;
-  if (pending !== undefined && !isPromoted) return { code: "known", hash };
+  const isPromoted = held?.leasedUntilMs === 0n && leasedUntilMs > 0n;
+  if (held !== undefined && !isPromoted) return { code: "known", hash };
   if (pool.included.has(key)) return { code: "already-included", hash };
   if (envelope.length > limits.maxTransactionBytes) {
     return { code: "too-large", given: envelope.length, maximum: limits.maxTransactionBytes };
@@ -129,7 +133,7 @@ export function add(
   }
   const refusal = pool.gate?.(transaction, source, leasedUntilMs > 0n);
   if (refusal !== undefined) return isPromoted ? { code: "known", hash } : refusal;
-  if (pending !== undefined) remove(pool, pending);
+  if (held !== undefined) remove(pool, held);
   const { nextSequence: sequence, crowded } = pool;
   const checksum = envelope.length < LOOKED_UP_BYTES_MIN ? undefined : crc32(envelope);
   const entry = { transaction, key, source, leasedUntilMs, sequence, receivedAtMs: nowMs, crowded, bytes, checksum };
@@ -154,16 +158,23 @@ function remove(pool: Mempool, { key, transaction, source, checksum, sequence, b
 }
 
 /** Drops a transaction that no block can use any more. Returns whether it was pending. */
-export function drop(pool: Mempool, key: string): boolean {
+export function drop(pool: Mempool, key: Key): boolean {
   const entry = pool.entries.get(key);
   if (entry !== undefined) remove(pool, entry);
   return entry !== undefined;
 }
 
+/** In the order of arrival. */
+export function pending(pool: Mempool): Entry[] {
+  return [...pool.queues.values()]
+    .flatMap(({ entries }) => [...entries.values()])
+    .sort((a, b) => a.sequence - b.sequence);
+}
+
 /** UPGRADE-13: changes the limits, and drops the transactions that no block may contain any more. */
 export function restrict(pool: Mempool, limits: Limits, closed: NamespaceId | undefined): void {
   pool.limits = limits;
-  for (const entry of pool.entries.values()) {
+  for (const entry of pending(pool)) {
     const { namespace, envelope } = entry.transaction;
     if (namespace === closed || envelope.length > limits.maxTransactionBytes) remove(pool, entry);
   }
@@ -172,10 +183,12 @@ export function restrict(pool: Mempool, limits: Limits, closed: NamespaceId | un
 /** MEM-5: drops transactions older than `lifetimeMs`, and returns how many it dropped. */
 export function expire(pool: Mempool, nowMs: number): number {
   let dropped = 0;
-  for (const entry of pool.entries.values()) {
-    if (nowMs - entry.receivedAtMs < pool.limits.lifetimeMs) break;
-    remove(pool, entry);
-    dropped += 1;
+  for (const { entries } of pool.queues.values()) {
+    for (const entry of entries.values()) {
+      if (nowMs - entry.receivedAtMs < pool.limits.lifetimeMs) break;
+      remove(pool, entry);
+      dropped += 1;
+    }
   }
   return dropped;
 }
@@ -184,7 +197,7 @@ export function expire(pool: Mempool, nowMs: number): number {
  * MEM-2: removes final transactions, and remembers them so that late copies are rejected. Returns how many of the
  * removed bytes came from `source`.
  */
-export function markIncluded(pool: Mempool, keys: Iterable<string>, source?: string): number {
+export function markIncluded(pool: Mempool, keys: readonly Key[], source?: string): number {
   let bytes = 0;
   for (const key of keys) {
     const entry = pool.entries.get(key);
@@ -244,10 +257,17 @@ export function has(pool: Mempool, { namespace, envelope }: Transaction): boolea
 }
 
 /** Whether a transaction is pending, or is remembered as included. */
-export function knows(pool: Mempool, namespace: NamespaceId, hash: Hash): boolean {
-  const key = keyOf(namespace, hash);
+export function knows(pool: Mempool, key: Key): boolean {
   return pool.entries.has(key) || pool.included.has(key);
 }
+
+/** Whether another copy of a transaction could change nothing: it is included, or waits in its lease's queue. */
+export function isSettled(pool: Mempool, key: Key): boolean {
+  return (pool.entries.get(key)?.leasedUntilMs ?? 0n) > 0n || pool.included.has(key);
+}
+
+/** The transactions that must stay out of a block. */
+export type Excluded = Pick<KeyMap<unknown>, "has">;
 
 /** The space available in a block. */
 export interface Room {
@@ -296,12 +316,7 @@ export const SKIPPED_MAX = 1_024;
  * and namespace limits, so tiny transactions cannot exhaust those limits. `excluded` contains the transactions in
  * unfinalized ancestors.
  */
-export function select(
-  pool: Mempool,
-  room: Room,
-  excluded: ReadonlySet<string>,
-  allowances = NO_LEASES,
-): HashedTransaction[] {
+export function select(pool: Mempool, room: Room, excluded: Excluded, allowances = NO_LEASES): HashedTransaction[] {
   if (room.transactions === 0 || room.namespaces === 0) return [];
   const next = (turn: Pick<Turn, "waiting">): Entry | undefined => {
     for (;;) {

@@ -2,6 +2,7 @@ import type { Hash } from "../../base/crypto/hash.ts";
 import { expectPresent } from "../../base/runtime/assert.ts";
 import type { BlockLimits } from "../../protocol/ClusterConfig.ts";
 import * as HandoverIndex from "../../protocol/HandoverIndex.ts";
+import { keyAt, keysOf, type Key } from "../../protocol/lookup/key.ts";
 import * as NamespaceTable from "../../protocol/NamespaceTable.ts";
 import * as Payload from "../../protocol/Payload.ts";
 import * as Transaction from "../../protocol/Transaction.ts";
@@ -12,6 +13,8 @@ import { withRecords } from "./sealingRecords.ts";
 export interface OpenedPayload {
   readonly bytes: Uint8Array;
   readonly namespaces: Payload.Contents;
+  /** The mempool keys of all transactions. */
+  readonly keys: readonly Key[];
   /** The transactions that name a lease, as views of `bytes`. */
   readonly leased: readonly LeasedTransaction[];
   /** The hashes that the block adds to the index of the next handover. */
@@ -40,19 +43,14 @@ export function openPayload(
 export function withHashes(bytes: Uint8Array, payload: Payload.Payload, hashOf?: Payload.KnownHash): OpenedPayload {
   const namespaces = Payload.contents(payload, hashOf);
   const leased: LeasedTransaction[] = [];
+  const keys: Key[] = [];
   for (const [at, { namespace, envelopes }] of payload.entries()) {
-    if (!envelopes.some(Transaction.usesLease)) continue;
-    const { hashes } = expectPresent(namespaces[at], "the contents of a namespace");
-    for (const [index, envelope] of envelopes.entries()) {
-      if (!Transaction.usesLease(envelope)) continue;
-      leased.push({ namespace, envelope, hash: expectPresent(hashes[index], "the hash of an envelope") });
-    }
+    const own = keysOf(namespace, expectPresent(namespaces[at], "the contents of a namespace").leaves);
+    envelopes.forEach((envelope, index) => {
+      const key = keyAt(own, index);
+      keys.push(key);
+      if (Transaction.usesLease(envelope)) leased.push({ namespace, envelope, key });
+    });
   }
-  return { bytes, namespaces, leased, listed: HandoverIndex.listed(payload), sealing: withRecords(payload) };
-}
-
-/** The mempool keys of all transactions. */
-export function* keysOf(opened: Pick<OpenedPayload, "namespaces">): Generator<string> {
-  for (const { namespace, hashes } of opened.namespaces)
-    for (const hash of hashes) yield Transaction.keyOf(namespace, hash);
+  return { bytes, namespaces, keys, leased, listed: HandoverIndex.listed(payload), sealing: withRecords(payload) };
 }

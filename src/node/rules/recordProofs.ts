@@ -1,4 +1,4 @@
-import type { Hash } from "../../base/crypto/hash.ts";
+import { unpackHashes, type Hash } from "../../base/crypto/hash.ts";
 import { LIMITS_MAX, type ClusterConfig } from "../../protocol/ClusterConfig.ts";
 import * as HandoverRecord from "../../protocol/HandoverRecord.ts";
 import * as Header from "../../protocol/Header.ts";
@@ -51,7 +51,8 @@ export class RecordProofs {
     const contents = this.#newest?.block === block ? this.#newest.contents : Payload.contents(decoded.payload);
     const at = decoded.payload.findIndex(({ namespace }) => namespace === HandoverRecord.NAMESPACE);
     const row = proveNamespace(Payload.table(contents), HandoverRecord.NAMESPACE);
-    const proof = RecordProof.prove(row, decoded.payload[at]?.envelopes ?? [], contents[at]?.hashes);
+    const leaves = contents[at]?.leaves;
+    const proof = RecordProof.prove(row, decoded.payload[at]?.envelopes ?? [], leaves && unpackHashes(leaves));
     await chain.saveRecordProof(block, proof);
     return proof;
   }

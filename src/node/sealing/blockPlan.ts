@@ -12,7 +12,7 @@ import {
   ROOM_RESERVED_BYTES,
 } from "../engine/blockSpace.ts";
 import type { NextBlock, SealingPlan } from "../engine/sealingHooks.ts";
-import type { HashedTransaction } from "../mempool/mempool.ts";
+import { hashed } from "../mempool/mempool.ts";
 import { recordKind } from "../mempool/sealingRecords.ts";
 import type { Spending } from "./allowance.ts";
 import type { WaitingSeal } from "./waitingSeals.ts";
@@ -28,7 +28,7 @@ export interface Settlement {
 }
 
 export interface PlanInput {
-  /** By mempool key, in the order of arrival. */
+  /** By `Transaction.keyOf`, in the order of arrival. */
   readonly waiting: ReadonlyMap<string, WaitingSeal>;
   /** Oldest first. */
   readonly settlements: readonly Settlement[];
@@ -43,7 +43,7 @@ export function planBlock(block: NextBlock, input: PlanInput): SealingPlan {
   const openings = openingsFor(input.settlements, space, block.limits.transactionBytesMax);
   const { allowed, rosters } = sealsFor(block, input, space);
   return {
-    withheld: [...input.waiting.keys()].filter((key) => !allowed.has(key)),
+    withheld: [...input.waiting].flatMap(([name, { transaction }]) => (allowed.has(name) ? [] : transaction.key)),
     limits: space.limitsLeft,
     complete: (chosen) => {
       // Only seals need a lookup, which keeps this cheap for a block of thousands of other transactions.
@@ -58,10 +58,6 @@ export function planBlock(block: NextBlock, input: PlanInput): SealingPlan {
       return [...[...openings, ...named].map(hashed), ...chosen];
     },
   };
-}
-
-function hashed(transaction: Transaction.Transaction): HashedTransaction {
-  return { ...transaction, hash: Transaction.hash(transaction) };
 }
 
 /** Records may take half of what a block has for users. */

@@ -40,7 +40,7 @@ export function isSealable(namespace: NamespaceId): boolean {
 /** SHARE-3: decides which seals enter the mempool, and remembers what a leader needs to know about them. */
 export class WaitingSeals {
   readonly #ports: WaitingPorts;
-  /** By mempool key, in the order of arrival. */
+  /** By `Transaction.keyOf`, in the order of arrival. */
   readonly #seals = new Map<string, WaitingSeal>();
   readonly counts = { refused: 0, dropped: 0 };
 
@@ -105,9 +105,10 @@ export class WaitingSeals {
     if (this.#seals.size === 0) return this.#seals;
     const { clock, mempool, keys } = this.#ports;
     const [nowMs, present] = [BigInt(clock.wallMs()), keys.present];
-    for (const [key, { label }] of this.#seals) {
+    for (const [name, { label, transaction }] of this.#seals) {
+      const { key } = transaction;
       if (this.#endOf(label, nowMs, present) !== undefined && Mempool.drop(mempool, key)) this.counts.dropped += 1;
-      if (!mempool.entries.has(key)) this.#seals.delete(key);
+      if (!mempool.entries.has(key)) this.#seals.delete(name);
     }
     return this.#seals;
   }

@@ -7,13 +7,15 @@ import type { Versions } from "../../protocol/api/upgradeViews.ts";
 import * as Header from "../../protocol/Header.ts";
 import type { Height } from "../../protocol/scalars.ts";
 import type { Core } from "../core/core.ts";
-import { LONG_POLL_MS, type NodeLink } from "../gateway/link.ts";
+import { LONG_POLL_MS, type NodeLink, type Reports } from "../gateway/link.ts";
 import type { FinalBlocks } from "../sync/blockWriter.ts";
 
 /** The maximum number of evidence entries per response. */
 const EVIDENCE_MAX = 100;
 /** How many finalizations stay in memory, so that a busy gateway does not have to read and hash their payloads. */
 const RECENT_MAX = 16;
+/** While blocks keep coming, reports are repeated for this long. They take more work than a small block does. */
+export const REPORTS_MS = 250;
 
 /** The node's side of the channel to its gateway. */
 export function createNodeLink(
@@ -24,11 +26,12 @@ export function createNodeLink(
   versions: () => Versions,
 ): NodeLink & { close(): void } {
   let recent: readonly FinalBlocks[] = [];
+  let last: { readonly reports: Reports; readonly atMs: number } | undefined;
   const nextBlock = new Notifier();
   const close = core.onFinal((final) => {
     // After a resume, the earlier entries may belong to the abandoned branch.
-    const last = recent.at(-1)?.blocks.at(-1)?.header;
-    const isContinued = last !== undefined && final.blocks[0]?.header.parent === Header.hash(last);
+    const newest = recent.at(-1)?.blocks.at(-1)?.header;
+    const isContinued = newest !== undefined && final.blocks[0]?.header.parent === Header.hash(newest);
     recent = isContinued ? [...recent, final].slice(-RECENT_MAX) : [final];
     nextBlock.notify();
   });
@@ -45,17 +48,15 @@ export function createNodeLink(
         await nextBlock.wait({ timeout: { clock, ms: LONG_POLL_MS } });
         found = await blocksFrom(from);
       }
-      const [entries, resume] = await Promise.all([core.evidence(evidence, EVIDENCE_MAX), core.resume()]);
-      const status = core.status();
-      return {
-        ...found,
-        evidence: entries,
-        status,
-        health: health(status),
-        resume,
-        upgrades: core.upgrades(),
-        versions: versions(),
-      };
+      const entries = await core.evidence(evidence, EVIDENCE_MAX);
+      // Reports that are not healthy, or that end a pause, are made anew.
+      const isFresh = found.blocks.length > 0 && last?.reports.health.problems.length === 0;
+      if (last === undefined || !isFresh || clock.monotonicMs() - last.atMs >= REPORTS_MS) {
+        const resume = await core.resume();
+        const reports = { health: health(core.status()), resume, upgrades: core.upgrades(), versions: versions() };
+        last = { reports, atMs: clock.monotonicMs() };
+      }
+      return { ...found, evidence: entries, status: core.status(), ...last.reports };
     },
     submit: (transaction, sender) => core.submit(transaction, sender),
     submitBatch: (batch, sender) => core.submitBatch(batch, sender),

@@ -69,10 +69,12 @@ export class Payloads {
       if (place === undefined) missing.push(header);
       else places.set(hash, place);
     }
-    const isNext = headers[0]?.parent === Header.hash(chain.tip?.header ?? chain.genesis);
-    const search = new Search(missing, newest, isNext && !headers.slice(0, -1).some(Header.isHandover));
-    const workers = Array.from({ length: REQUESTS }, () => this.#work(search, places, signal));
-    if ((await Promise.all(workers)).includes(false)) return undefined;
+    if (missing.length > 0) {
+      const isNext = headers[0]?.parent === Header.hash(chain.tip?.header ?? chain.genesis);
+      const search = new Search(missing, newest, isNext && !headers.slice(0, -1).some(Header.isHandover));
+      const workers = Array.from({ length: REQUESTS }, () => this.#work(search, places, signal));
+      if ((await Promise.all(workers)).includes(false)) return undefined;
+    }
     return headers.map((header) => ({
       header,
       place: expectPresent(places.get(Header.hash(header)), "the payload's location"),

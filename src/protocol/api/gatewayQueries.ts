@@ -2,6 +2,7 @@ import type { Hash } from "../../base/crypto/hash.ts";
 import type { Batch } from "../Batch.ts";
 import type * as Committee from "../Committee.ts";
 import type * as Header from "../Header.ts";
+import type { Key } from "../lookup/key.ts";
 import type { FinalizedHeader } from "../lightclient/finalizedHeader.ts";
 import type { NamespaceTable } from "../NamespaceTable.ts";
 import type * as Payload from "../Payload.ts";
@@ -32,8 +33,8 @@ export interface BatchQueries {
     namespace: NamespaceId,
     leaves: Uint8Array,
   ): ReadonlyMap<number, { readonly height: Height; readonly index: number }>;
-  /** Resolves to one outcome for each envelope. `keys` has their `Transaction.keyOf`. */
-  submit(batch: Batch, keys: readonly string[], sender: string): Promise<readonly SubmitOutcome[]>;
+  /** Resolves to one outcome for each envelope. `keys` has their keys. */
+  submit(batch: Batch, keys: readonly Key[], sender: string): Promise<readonly SubmitOutcome[]>;
   /** Calls `listener` with every final block, in order. Returns an unsubscribe function. */
   watch(listener: (height: Height, contents: Payload.Contents) => void): () => void;
 }

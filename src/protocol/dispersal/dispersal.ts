@@ -175,6 +175,28 @@ export function shardCount({ shards, deferred }: Collection): number {
   return count;
 }
 
+/**
+ * DA-4: rebuilds the payload from the deferred shards without reading their proofs, which hashes every shard in one pass. If the
+ * commitment matches, the shards were right. Undefined otherwise, and `checkDeferred` then shows whether a sender is to blame.
+ */
+export function rebuildUnchecked({
+  layout,
+  shards,
+  deferred,
+  commitment,
+  ...verified
+}: Collection): Dispersal | undefined {
+  const sets = [...deferred.values()];
+  const payloadLengthBytes = shards.size > 0 ? verified.payloadLengthBytes : sets[0]?.payloadLengthBytes;
+  const held = new Map<number, Held>(shards);
+  for (const set of sets.filter((each) => each.payloadLengthBytes === payloadLengthBytes)) {
+    for (const shard of set.shards) if (!held.has(shard.index)) held.set(shard.index, { shard });
+  }
+  if (payloadLengthBytes === undefined || held.size < layout.needed) return undefined;
+  const dispersal = dispersalFrom([...held.values()].slice(0, layout.needed), payloadLengthBytes, layout);
+  return dispersal.commitment === commitment ? dispersal : undefined;
+}
+
 /** A seat that sent a false shard. */
 export interface FalseShard {
   readonly seat: number;
@@ -209,21 +231,35 @@ export type Rebuilt =
  * any k of them yield the same payload, or no choice of k matches the commitment.
  */
 export function rebuild({ layout, shards, payloadLengthBytes, commitment }: Collection): Rebuilt {
-  const { needed, total } = layout;
+  const { needed } = layout;
   if (shards.size < needed) return { outcome: "pending", held: shards.size, needed };
+  const lowest = [...shards.values()].sort((a, b) => a.shard.index - b.shard.index).slice(0, needed);
+  const dispersal = dispersalFrom(lowest, payloadLengthBytes, layout);
+  if (dispersal.commitment === commitment) return { outcome: "payload", dispersal };
+  return { outcome: "bad-encoding", rebuilt: dispersal.commitment, committed: commitment };
+}
+
+/** A shard of the right length, with its leaf hash if that has been computed. */
+interface Held {
+  readonly shard: Shard;
+  readonly leafHash?: Uint8Array;
+}
+
+/** The dispersal of the payload that k different shards encode. */
+function dispersalFrom(held: readonly Held[], payloadLengthBytes: number, layout: ShardLayout): Dispersal {
+  const { needed, total } = layout;
   const length = shardLength(payloadLengthBytes, needed);
   const all = new Uint8Array(length * total);
   const known = new Map<number, Uint8Array>();
-  for (const [index, { shard, leafHash }] of [...shards].sort(([a], [b]) => a - b).slice(0, needed)) {
-    all.set(shard.bytes, index * length);
-    known.set(index, leafHash);
+  for (const { shard, leafHash } of held) {
+    all.set(shard.bytes, shard.index * length);
+    if (leafHash !== undefined) known.set(shard.index, leafHash);
   }
-  completeShards(all, needed, total, (index) => known.has(index));
+  const present = new Set(held.map(({ shard }) => shard.index));
+  completeShards(all, needed, total, (index) => present.has(index));
   const hasPadding = all.subarray(payloadLengthBytes, needed * length).every((byte) => byte === 0);
   // DA-2: the padding must be zero. If it is not, re-encoding the payload yields a different commitment.
-  const dispersal = hasPadding
+  return hasPadding
     ? commitTo(all, payloadLengthBytes, layout, known)
     : disperse(all.subarray(0, payloadLengthBytes), layout);
-  if (dispersal.commitment === commitment) return { outcome: "payload", dispersal };
-  return { outcome: "bad-encoding", rebuilt: dispersal.commitment, committed: commitment };
 }

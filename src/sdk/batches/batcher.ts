@@ -1,4 +1,4 @@
-import { hashAt, type Hash } from "../../base/crypto/hash.ts";
+import { HASH_BYTES, hashAt, type Hash } from "../../base/crypto/hash.ts";
 import { leafHashes } from "../../base/crypto/merkle.ts";
 import type { CancelTimer } from "../../base/runtime/clock.ts";
 import * as Batch from "../../protocol/Batch.ts";
@@ -462,7 +462,9 @@ export class Batcher {
 }
 
 function seal(calls: readonly Call[], batch: Batch.Batch): void {
-  const leaves = leafHashes(batch.envelopes);
+  const listed = batch.signed?.hashes;
+  // A signature that covers every envelope lists their hashes in order.
+  const leaves = listed?.length === HASH_BYTES * batch.envelopes.length ? listed : leafHashes(batch.envelopes);
   for (const [position, call] of calls.entries()) {
     const envelope = batch.envelopes[position];
     call.sealed = envelope && { batch, leaves, position, envelope };

@@ -1,12 +1,15 @@
 import { ed25519 } from "@noble/curves/ed25519.js";
 
-import { hashAt, keccak256Many, keccakHash, type Hash } from "../../base/crypto/hash.ts";
+import { concatBytes } from "../../base/codec/hex.ts";
+import { ed25519SignerOf } from "../../base/crypto/ed25519Fast.ts";
+import { keccak256Many, keccakHash, type Hash } from "../../base/crypto/hash.ts";
 import { leafHashes } from "../../base/crypto/merkle.ts";
 import type { Clock } from "../../base/runtime/clock.ts";
-import { keepNewest } from "../../base/runtime/keepNewest.ts";
 import { aborted, timeLimit } from "../../base/runtime/timeLimit.ts";
 import { TokenBucket } from "../../base/runtime/tokenBucket.ts";
 import * as Batch from "../../protocol/Batch.ts";
+import { keyAt, keyOf, keysOf, type Key } from "../../protocol/lookup/key.ts";
+import { KeyMap } from "../../protocol/lookup/keyMap.ts";
 import type { NamespaceId } from "../../protocol/scalars.ts";
 import * as Transaction from "../../protocol/Transaction.ts";
 import { LeaseTracker, type ClientLease, type LeaseEnding, type LeaseSource } from "./leaseTracker.ts";
@@ -18,7 +21,7 @@ const EXPIRY_MS = 50_000;
 
 /** Creates a lease that signs with a local private key, given as a 32-byte seed (RFC 8032). */
 export function leaseWithKey(id: bigint, namespace: NamespaceId, seed: Uint8Array): ClientLease {
-  return { id, namespace, submitter: submitterOf(seed), sign: (message) => ed25519.sign(message, seed) };
+  return { id, namespace, submitter: submitterOf(seed), sign: ed25519SignerOf(seed) };
 }
 
 /** The public key that `Leases.lease` and `Leases.setSubmitter` need. */
@@ -26,8 +29,31 @@ export function submitterOf(seed: Uint8Array): Uint8Array {
   return ed25519.getPublicKey(seed);
 }
 
-/** Maximum number of cached signatures. A retry is idempotent only if it reuses the same signature. */
+/** A retry is idempotent only if it reuses the same signature, so at least this many are kept, and at most twice as many. */
 const REMEMBERED_MAX = 4_096;
+
+/** An envelope's own signature is kept as a promise, and the stand-in for its batch's as a value. */
+type Remembered = Transaction.LeaseUse | Promise<Transaction.LeaseUse>;
+
+/** The newest signatures, by the key of their data. */
+class Signatures {
+  #newer = new KeyMap<Remembered>();
+  #older = new KeyMap<Remembered>();
+
+  get(key: Key): Remembered | undefined {
+    return this.#newer.get(key) ?? this.#older.get(key);
+  }
+
+  set(key: Key, use: Remembered): void {
+    if (this.#newer.size >= REMEMBERED_MAX) [this.#older, this.#newer] = [this.#newer, new KeyMap()];
+    this.#newer.set(key, use);
+  }
+
+  delete(key: Key): void {
+    this.#newer.delete(key);
+    this.#older.delete(key);
+  }
+}
 
 /**
  * Signs a submission with the namespace's lease key. Undefined if there is no lease. Data that was signed in a batch gets its own
@@ -107,8 +133,7 @@ export function createLeaseUser(
 ): LeaseUser {
   const foreign = leases.find(({ saved }) => saved !== undefined && saved.genesisHash !== genesis);
   if (foreign !== undefined) throw new TypeError(`lease ${String(foreign.id)} was bought on another network`);
-  // An envelope's own signature is kept as a promise, and the stand-in for its batch's as a value.
-  const known = new Map<string, Transaction.LeaseUse | Promise<Transaction.LeaseUse>>();
+  const known = new Signatures();
   const pick = createPicker(leases, clock, options);
   const alone = new TokenBucket(SIGNED_ALONE_PER_SECOND, 1_000);
   const expiry = (): bigint => BigInt(Math.floor(clock.wallMs()) + EXPIRY_MS);
@@ -119,7 +144,7 @@ export function createLeaseUser(
     return { ...use, signature: await lease.sign(message) };
   }
 
-  function signAndRemember(lease: ClientLease, data: Uint8Array, key: string): Promise<Transaction.LeaseUse> {
+  function signAndRemember(lease: ClientLease, data: Uint8Array, key: Key): Promise<Transaction.LeaseUse> {
     const use = sign(lease, data);
     known.set(key, use);
     use.catch(() => known.delete(key));
@@ -129,11 +154,9 @@ export function createLeaseUser(
   async function useLease(namespace: NamespaceId, data: Uint8Array): ReturnType<UseLease> {
     const lease = await pick(namespace);
     if (lease === undefined) return undefined;
-    const key = Transaction.keyOf(namespace, keccakHash(data));
+    const key = keyOf(namespace, keccakHash(data));
     const before = known.get(key);
-    const use = before instanceof Promise ? before : signAndRemember(lease, data, key);
-    keepNewest(known, REMEMBERED_MAX);
-    return use;
+    return before instanceof Promise ? before : signAndRemember(lease, data, key);
   }
 
   async function signBatch(namespace: NamespaceId, datas: readonly Uint8Array[]): Promise<Batch.Batch> {
@@ -146,9 +169,9 @@ export function createLeaseUser(
     // A heavy load keeps the bucket empty, and so pays for no single signatures at all.
     alone.take(datas.length, nowMs, 0);
     const inBatch = { lease: lease.id, expiryMs: expiry(), signature: Transaction.SIGNED_IN_BATCH };
-    const dataHashes = keccak256Many(datas);
+    const keys = keysOf(namespace, keccak256Many(datas));
     const uses = datas.map((data, index) => {
-      const key = Transaction.keyOf(namespace, hashAt(dataHashes, index));
+      const key = keyAt(keys, index);
       const before = known.get(key);
       // One signature cannot cover an envelope of the lease that this one has renewed.
       if (before instanceof Promise || before?.lease === lease.id) return { data, use: before };
@@ -156,10 +179,11 @@ export function createLeaseUser(
       known.set(key, inBatch);
       return { data, use: inBatch };
     });
-    keepNewest(known, REMEMBERED_MAX);
     const envelopes: Uint8Array[] = [];
+    const prefix = Transaction.leased(namespace, new Uint8Array(0), inBatch).envelope;
     for (const { data, use } of uses) {
-      envelopes.push(Transaction.leased(namespace, data, use instanceof Promise ? await use : use).envelope);
+      if (use === inBatch) envelopes.push(concatBytes(prefix, data));
+      else envelopes.push(Transaction.leased(namespace, data, use instanceof Promise ? await use : use).envelope);
     }
     const covered = envelopes.filter(Transaction.isSignedInBatch);
     if (covered.length === 0) return { namespace, envelopes };
@@ -172,7 +196,7 @@ export function createLeaseUser(
 
   function hashInBatch(namespace: NamespaceId, data: Uint8Array): Hash | undefined {
     if (!hasLease(namespace) || data.length > Batch.SIGNED_DATA_BYTES_MAX) return undefined;
-    const use = known.get(Transaction.keyOf(namespace, keccakHash(data)));
+    const use = known.get(keyOf(namespace, keccakHash(data)));
     if (use === undefined || use instanceof Promise) return undefined;
     return Transaction.hash(Transaction.leased(namespace, data, use));
   }

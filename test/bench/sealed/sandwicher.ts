@@ -9,7 +9,7 @@ import { createNativeBls } from "../../../src/base/crypto/blsNative.ts";
 import type { Hash } from "../../../src/base/crypto/hash.ts";
 import { expectPresent } from "../../../src/base/runtime/assert.ts";
 import { Forwarding } from "../../../src/node/engine/outbox/forwarding.ts";
-import type { HashedTransaction } from "../../../src/node/mempool/mempool.ts";
+import { hashed, type HashedTransaction } from "../../../src/node/mempool/mempool.ts";
 import { readKeys } from "../../../src/node/setup/identity.ts";
 import { GENESIS_HEIGHT } from "../../../src/protocol/scalars.ts";
 import * as Opening from "../../../src/protocol/sealing/Opening.ts";
@@ -94,6 +94,6 @@ function sandwichOf(victim: Uint8Array): readonly HashedTransaction[] {
   attacked.add(attackerOf(victim).address);
   return sandwich(victim, trade).map((data) => {
     const transaction = Transaction.plain(CHAIN, data);
-    return { ...transaction, hash: Transaction.hash(transaction) };
+    return hashed(transaction);
   });
 }

@@ -1,4 +1,4 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 
 import { decodeAll, DecodeError } from "../../../src/base/codec/reader.ts";
 import { Writer } from "../../../src/base/codec/writer.ts";
@@ -10,6 +10,7 @@ import { LeaseBook } from "../../../src/node/mempool/leases.ts";
 import * as Mempool from "../../../src/node/mempool/mempool.ts";
 import { olderForm } from "../../../src/node/mesh/message.ts";
 import * as Batch from "../../../src/protocol/Batch.ts";
+import { keyOf } from "../../../src/protocol/lookup/key.ts";
 import { NamespaceId } from "../../../src/protocol/scalars.ts";
 import * as Transaction from "../../../src/protocol/Transaction.ts";
 import {
@@ -147,6 +148,16 @@ describe("a batch under a lease", () => {
     expect(node.mempool.bytes).toBe(Batch.bytesOf(batch) + MANY * Mempool.ENTRY_BYTES);
   });
 
+  it("LEASE-17: a copy of a transaction that waits for its lease, or is final, costs no signature check", async () => {
+    const node = nodeOf();
+    const transactions = transactionsOf(await lesseeOf().signBatch(namespace, datasOf(2)));
+    const claim = vi.spyOn(node.leases, "claim");
+    expect(acceptForwarded(node, transactions, other)).toBe(true);
+    Mempool.markIncluded(node.mempool, [Mempool.hashed(transactions[0]!).key]);
+    expect(acceptForwarded(node, transactions, other)).toBe(false);
+    expect([claim.mock.calls.length, node.mempool.entries.size]).toEqual([2, 1]);
+  });
+
   it("LEASE-18: one of its transactions is accepted alone only once no block can charge for it", async () => {
     const node = nodeOf();
     const batch = await lesseeOf().signBatch(namespace, datasOf(MANY));
@@ -154,7 +165,7 @@ describe("a batch under a lease", () => {
     const kinds = (): string[] =>
       transactionsOf(Batch.part(batch, [0, 1])).map((each) => submit(node, each, self).kind);
     expect(kinds()).toEqual(["duplicate", "invalid"]);
-    const keys = batch.envelopes.map((envelope) => Transaction.keyOf(namespace, Transaction.hash({ envelope })));
+    const keys = batch.envelopes.map((envelope) => keyOf(namespace, Transaction.hash({ envelope })));
     Mempool.markIncluded(node.mempool, keys.slice(0, 1));
     expect(kinds()).toEqual(["duplicate", "invalid"]);
     node.leases.finalized({ timestamp: node.now + 60_000n, leased: [] }, () => true);
@@ -164,7 +175,7 @@ describe("a batch under a lease", () => {
   it("LEASE-9: is charged block by block, never below zero, and fast blocks add no allowance", async () => {
     const node = nodeOf(2_000);
     const batch = await lesseeOf().signBatch(namespace, datasOf(MANY));
-    const leased = transactionsOf(batch).map((each) => ({ ...each, hash: Transaction.hash(each) }));
+    const leased = transactionsOf(batch).map((each) => Mempool.hashed(each));
     const paid = (afterMs: bigint, from: number, to: number): number =>
       node.leases.finalized({ timestamp: node.now + afterMs, leased: leased.slice(from, to) }, () => true).length;
     // An envelope has 84 bytes, and ten milliseconds add 20.

@@ -15,6 +15,7 @@ import { Bandwidth } from "../../../src/node/mempool/bandwidth.ts";
 import { LeaseBook } from "../../../src/node/mempool/leases.ts";
 import * as Mempool from "../../../src/node/mempool/mempool.ts";
 import * as HandoverIndex from "../../../src/protocol/HandoverIndex.ts";
+import { keyOf } from "../../../src/protocol/lookup/key.ts";
 import { NamespaceId } from "../../../src/protocol/scalars.ts";
 import * as Transaction from "../../../src/protocol/Transaction.ts";
 import { createLeaseUser, leaseWithKey, submitterOf } from "../../../src/sdk/transactions/lease.ts";
@@ -57,7 +58,7 @@ describe("a user's transaction", () => {
     expect(submit(ports, plain(1), self)).toMatchObject({ kind: "accepted" });
     const hash = Transaction.hash(plain(1));
     expect(submit(ports, plain(1), self)).toEqual({ kind: "duplicate", hash });
-    Mempool.markIncluded(ports.mempool, [Transaction.keyOf(namespace, hash)]);
+    Mempool.markIncluded(ports.mempool, [keyOf(namespace, hash)]);
     expect(submit(ports, plain(1), self)).toEqual({ kind: "duplicate", hash });
   });
 
@@ -146,7 +147,7 @@ describe("a user's transaction", () => {
     const kinds = [1, 2, 3].map((label) => submit(ports, plain(label), self).kind);
     expect(kinds).toEqual(["accepted", "accepted", "overloaded"]);
     expect(submit(ports, await leased(1), self)).toMatchObject({ kind: "accepted" });
-    Mempool.markIncluded(ports.mempool, [Transaction.keyOf(namespace, Transaction.hash(plain(1)))]);
+    Mempool.markIncluded(ports.mempool, [keyOf(namespace, Transaction.hash(plain(1)))]);
     expect(submit(ports, plain(3), self)).toMatchObject({ kind: "accepted" });
     expect(submit(ports, plain(4), self)).toMatchObject({ kind: "overloaded" });
     const busy = { ...ports, budget: { ...ports.budget, recentBytes: 100_000 } };

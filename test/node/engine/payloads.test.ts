@@ -2,12 +2,7 @@ import { describe, expect, it, vi } from "vitest";
 
 import { keccakHash, type Hash } from "../../../src/base/crypto/hash.ts";
 import { expectPresent } from "../../../src/base/runtime/assert.ts";
-import {
-  BLOCKS_MAX,
-  DEFERRING_MEMBERS_MIN,
-  EARLY_SHARDS_PER_SEAT_MAX,
-  SHARDS_PAUSE_MS,
-} from "../../../src/node/engine/payloads.ts";
+import { BLOCKS_MAX, EARLY_SHARDS_PER_SEAT_MAX, SHARDS_PAUSE_MS } from "../../../src/node/engine/payloads.ts";
 import * as Committee from "../../../src/protocol/Committee.ts";
 import { disperse, shardsFor, type Dispersal } from "../../../src/protocol/dispersal/dispersal.ts";
 import * as Genesis from "../../../src/protocol/Genesis.ts";
@@ -44,7 +39,7 @@ const block = Header.hash(header);
 const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 describe("PayloadKeeper in a large committee", () => {
-  const seats = Array.from({ length: DEFERRING_MEMBERS_MIN }, () => Committee.member(committee, 0));
+  const seats = Array.from({ length: 7 }, () => Committee.member(committee, 0));
   const members = membersFrom(0, { ...committee, members: seats });
   const wide = disperse(bytes, members.layout);
   const wideHeader = headerOf(wide, header.namespaces);
@@ -62,6 +57,27 @@ describe("PayloadKeeper in a large committee", () => {
     await settle();
     expect([liars, certified]).toEqual([[1], []]);
     keeper.takeShards(wideBlock, 6, shardsFor(wide, 6));
+    await settle();
+    expect([liars, certified]).toEqual([[1], [[wideBlock, "valid"]]]);
+  });
+
+  it("DA-3: needs no proofs if the shards rebuild the committed payload", async () => {
+    const { keeper, certified, liars, chain } = await openPayloads({ members });
+    keeper.certify(wideHeader, View(4n));
+    for (const seat of [1, 3, 4, 5, 6]) {
+      const set = shardsFor(wide, seat);
+      keeper.takeShards(wideBlock, seat, { ...set, shards: set.shards.map((shard) => ({ ...shard, proof: [] })) });
+    }
+    await settle();
+    expect([liars, certified, await chain.payload(wideBlock)]).toEqual([[], [[wideBlock, "valid"]], bytes]);
+    expect(keeper.shardsOf(wideBlock, 0)).toEqual(shardsFor(wide, 0));
+  });
+
+  it("DA-3: a first shard that claims another length does not spoil the verdict", async () => {
+    const { keeper, certified, liars } = await openPayloads({ members });
+    keeper.certify(wideHeader, View(4n));
+    keeper.takeShards(wideBlock, 1, shardsFor(disperse(new Uint8Array(500), members.layout), 1));
+    for (const seat of [2, 3, 4, 5, 6]) keeper.takeShards(wideBlock, seat, shardsFor(wide, seat));
     await settle();
     expect([liars, certified]).toEqual([[1], [[wideBlock, "valid"]]]);
   });
@@ -120,7 +136,14 @@ describe("PayloadKeeper", () => {
   it("a payload is saved only once, even by the leader", async () => {
     const { keeper, certified, chain } = await openPayloads();
     const save = vi.spyOn(chain, "savePayload");
-    keeper.keepBuilt(header, View(4n), dispersal, { bytes, namespaces: [], leased: [], listed: [], sealing: [] });
+    keeper.keepBuilt(header, View(4n), dispersal, {
+      bytes,
+      namespaces: [],
+      keys: [],
+      leased: [],
+      listed: [],
+      sealing: [],
+    });
     keeper.prepare(block);
     keeper.certify(header, View(4n));
     expect(certified).toEqual([]);
@@ -180,11 +203,11 @@ describe("PayloadKeeper", () => {
   it("DA-3: rejects a shard that does not belong to the block, without side effects", async () => {
     const { keeper, certified } = await openPayloads();
     keeper.certify(header, View(4n));
-    const spoilt = shardsFor(dispersal, 0).shards.map((shard) => ({
+    const spoilt = shardsFor(dispersal, OWN_SEAT).shards.map((shard) => ({
       ...shard,
       bytes: shard.bytes.map((byte) => byte ^ 1),
     }));
-    expect(keeper.takeShards(block, 0, { payloadLengthBytes: bytes.length, shards: spoilt })).toMatchObject({
+    expect(keeper.takeShards(block, OWN_SEAT, { payloadLengthBytes: bytes.length, shards: spoilt })).toMatchObject({
       code: "shard-proof",
     });
     expect(keeper.takeWhole(block, Uint8Array.of(1), false)).toBe(false);

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 
 import { keccakHash } from "../../../src/base/crypto/hash.ts";
 import { ChainStore } from "../../../src/node/chain/chainStore.ts";
-import { UNARCHIVED_MAX, VoteLog, type Journal } from "../../../src/node/engine/voteLog.ts";
+import { UNARCHIVED_MAX, VoteLog, WAITING_VIEWS_MAX, type Journal } from "../../../src/node/engine/voteLog.ts";
 import type { JournalRecord } from "../../../src/protocol/consensus/output.ts";
 import * as Genesis from "../../../src/protocol/Genesis.ts";
 import { CommitteeId, Epoch, Height, View } from "../../../src/protocol/scalars.ts";
@@ -61,6 +61,39 @@ describe("VoteLog", () => {
     const { log, chain } = await restarted();
     await log.stored(epoch, View(90n));
     expect(await chain.certificate(epoch, View(99n), "nullify")).toEqual(nullified.certificate);
+  });
+
+  it.each([
+    [64, WAITING_VIEWS_MAX],
+    [8, 4],
+    [1, 0],
+  ])(
+    "REC-2: with a window of %i, a certificate waits for %i views, and a restart does not lose it",
+    async (window, views) => {
+      const journal = memoryJournal();
+      const { log, chain } = await openLog(journal);
+      log.persist(epoch, View(100n), { type: "persist", record: nullified, sync: false });
+      await log.stored(epoch, View(98n + BigInt(views)), window);
+      expect(await chain.certificate(epoch, View(99n), "nullify")).toBeUndefined();
+      const later = await openLog(journal);
+      await later.log.replay(epoch);
+      expect(await later.chain.certificate(epoch, View(99n), "nullify")).toEqual(nullified.certificate);
+      await log.stored(epoch, View(99n + BigInt(views)), window);
+      expect(await chain.certificate(epoch, View(99n), "nullify")).toEqual(nullified.certificate);
+    },
+  );
+
+  it("REC-2: is truncated even if every epoch is shorter than that wait", async () => {
+    const { log } = await openLog(memoryJournal());
+    for (const each of [1n, 2n, 3n, 4n].map(Epoch)) {
+      for (const view of [1n, 2n, 3n].map(View)) {
+        const certificate = { ...nullified.certificate, vote: Vote.nullify(each, view) };
+        log.persist(each, View(view + 1n), { type: "persist", record: { ...nullified, certificate }, sync: false });
+        await log.stored(each, view, 64);
+      }
+      await log.archive();
+    }
+    expect(log.marks).toBe(3);
   });
 
   it("REC-2: certificates are archived even if no block becomes final", async () => {

@@ -2,6 +2,7 @@ import { describe, expect, it } from "vitest";
 
 import { keccakHash, ZERO_HASH } from "../../../src/base/crypto/hash.ts";
 import { EXPIRY_MS_MAX, LeaseBook, type LeasedTransaction } from "../../../src/node/mempool/leases.ts";
+import { hashed } from "../../../src/node/mempool/mempool.ts";
 import type { Lease } from "../../../src/protocol/Lease.ts";
 import { NamespaceId } from "../../../src/protocol/scalars.ts";
 import * as Transaction from "../../../src/protocol/Transaction.ts";
@@ -34,7 +35,7 @@ async function submission(bytes: number, label = 0, key = seed, id = lease.id): 
   const signed = await use(namespace, data);
   if (signed === undefined) throw new Error("there is a lease for this namespace");
   const transaction = Transaction.leased(namespace, data, signed);
-  return { ...transaction, hash: Transaction.hash(transaction) };
+  return hashed(transaction);
 }
 
 const isNew = (): boolean => true;

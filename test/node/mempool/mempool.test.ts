@@ -10,9 +10,9 @@ import {
   ENTRY_BYTES,
   expire,
   hashOf,
-  LOOKED_UP_BYTES_MIN,
   markIncluded,
   passedOver,
+  pending,
   select,
   SKIPPED_MAX,
   type HashedTransaction,
@@ -21,14 +21,17 @@ import {
   type Room,
 } from "../../../src/node/mempool/mempool.ts";
 import { LISTED_MAX } from "../../../src/protocol/HandoverIndex.ts";
+import { keyOf } from "../../../src/protocol/lookup/key.ts";
+import { KeyMap } from "../../../src/protocol/lookup/keyMap.ts";
+import { LOOKED_UP_BYTES_MIN } from "../../../src/protocol/Payload.ts";
 import { NamespaceId } from "../../../src/protocol/scalars.ts";
-import { keyOf } from "../../../src/protocol/Transaction.ts";
 
 function plain(namespace: number, label: string, bytes = 10): HashedTransaction {
   const envelope = new Uint8Array(bytes);
   const name = new TextEncoder().encode(label);
   envelope.set(name.subarray(0, bytes), 0);
-  return { namespace: NamespaceId(BigInt(namespace)), envelope, hash: keccakHash(new TextEncoder().encode(label)) };
+  const [id, hash] = [NamespaceId(BigInt(namespace)), keccakHash(name)];
+  return { namespace: id, envelope, hash, key: keyOf(id, hash) };
 }
 
 function pool(changes: Partial<Limits> = {}): Mempool {
@@ -44,7 +47,7 @@ const ROOM: Room = {
   bytesPerNamespace: 0,
   bytesPerTransaction: 0,
 };
-const NONE = new Set<string>();
+const NONE = new KeyMap();
 
 function labels(transactions: readonly HashedTransaction[]): string[] {
   return transactions.map(({ envelope }) => new TextDecoder().decode(envelope).replace(/\0+$/, ""));
@@ -104,12 +107,12 @@ describe("add", () => {
           const transaction = plain(1, `tx ${String(label)}`, bytes);
           add(target, transaction, source, 0);
           if (include) markIncluded(target, [keyOf(transaction.namespace, transaction.hash)]);
-          const entries = [...target.entries.values()];
+          const entries = pending(target);
           const sum = entries.reduce((total, entry) => total + entry.transaction.envelope.length + ENTRY_BYTES, 0);
           expect(target.bytes).toBe(sum);
           expect(sum).toBeLessThanOrEqual(10_000);
-          const queued = [...target.queues.values()].flatMap((queue) => [...queue.entries.values()]);
-          expect(queued).toHaveLength(entries.length);
+          expect(entries.filter((entry) => target.entries.get(entry.key) === entry)).toHaveLength(target.entries.size);
+          expect(entries).toHaveLength(target.entries.size);
           for (const queue of target.queues.values()) expect(queue.entries.size).toBeGreaterThan(0);
         }
       }),
@@ -121,9 +124,10 @@ describe("expire", () => {
   it("MEM-5: drops transactions exactly when they reach their lifetime", () => {
     const target = pool({ lifetimeMs: 100 });
     add(target, plain(1, "old"), "x", 0);
+    add(target, plain(1, "old too"), "y", 0);
     add(target, plain(1, "young"), "x", 1);
     expect(expire(target, 99)).toBe(0);
-    expect(expire(target, 100)).toBe(1);
+    expect(expire(target, 100)).toBe(2);
     expect(labels(select(target, ROOM, NONE))).toEqual(["young"]);
   });
 });
@@ -288,7 +292,8 @@ describe("select", () => {
   it("MEM-1: skips transactions that are in unfinalized ancestors", () => {
     const target = pool();
     for (const label of ["a", "b", "c"]) add(target, plain(1, label), "x", 0);
-    const excluded = new Set([keyOf(NamespaceId(1n), plain(1, "a").hash)]);
+    const excluded = new KeyMap<true>();
+    excluded.set(plain(1, "a").key, true);
     expect(labels(select(target, ROOM, excluded))).toEqual(["b", "c"]);
   });
 

@@ -57,7 +57,7 @@ function fullBook(): KeyBook {
 
 function hashed(namespace: NamespaceId, bytes: Uint8Array): Mempool.HashedTransaction {
   const transaction = Transaction.plain(namespace, bytes);
-  return { ...transaction, hash: Transaction.hash(transaction) };
+  return Mempool.hashed(transaction);
 }
 
 /** A mempool behind its gate. Its seals differ only in their labels, since neither gate nor leader checks a signature. */
@@ -89,8 +89,8 @@ function setUp(book = fullBook()) {
       leaseOf: () => LEASE,
       ...changes,
     });
-    const pending = [...mempool.entries].filter(([key]) => !plan.withheld.includes(key));
-    return plan.complete(pending.map(([, { transaction }]) => transaction));
+    const pending = Mempool.pending(mempool).filter(({ key }) => !plan.withheld.includes(key));
+    return plan.complete(pending.map(({ transaction }) => transaction));
   };
   return { clock, keys, mempool, waiting, sealed, add, build };
 }

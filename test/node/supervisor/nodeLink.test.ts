@@ -4,7 +4,8 @@ import { afterEach, expect, it } from "vitest";
 import { expectPresent } from "../../../src/base/runtime/assert.ts";
 import type { AppliedResume } from "../../../src/l1/follower/l1View.ts";
 import { LONG_POLL_MS } from "../../../src/node/gateway/link.ts";
-import { createNodeLink } from "../../../src/node/supervisor/nodeLink.ts";
+import { createNodeLink, REPORTS_MS } from "../../../src/node/supervisor/nodeLink.ts";
+import type { HealthProblem } from "../../../src/protocol/api/health.ts";
 import * as Header from "../../../src/protocol/Header.ts";
 import { CommitteeId, Epoch, Height } from "../../../src/protocol/scalars.ts";
 import { manualClock } from "../../support/manualClock.ts";
@@ -42,4 +43,23 @@ it("RESUME-7: the gateway gets recent blocks from memory, but none that a resume
   await wait(0);
   clock.advance(LONG_POLL_MS);
   expect(await update).toMatchObject({ blocks: [], status: { height: 1n } });
+});
+
+it("repeats a healthy report for a moment while blocks keep coming, but never one with a problem", async () => {
+  const { core, hear } = await isolatedCore(3);
+  const clock = manualClock();
+  let problems: HealthProblem[] = [];
+  const health = () => ({ duty: "member" as const, isVoting: true, problems });
+  const link = createNodeLink(core, clock, new Registry(), health, () => VERSIONS);
+  for (const header of chainOf(1))
+    await hear({ type: "certificate", certificate: finalize(header, [0, 1, 2]), header });
+  const count = async (): Promise<number> => (await link.poll(Height(1n), 0)).health.problems.length;
+  expect(await count()).toBe(0);
+  problems = [{ code: "silent", message: "", remedy: "", isLasting: false }];
+  clock.advance(REPORTS_MS - 1);
+  expect(await count()).toBe(0);
+  clock.advance(1);
+  expect(await count()).toBe(1);
+  problems = [];
+  expect(await count()).toBe(0);
 });

@@ -84,7 +84,7 @@ export function l1Fields(
 export function chooseTransactions(
   { config: { limits }, mempool }: Pick<BuilderPorts, "config" | "mempool">,
   budget: Pick<BlockBudget, "bytes" | "allowsOversized">,
-  excluded: ReadonlySet<string> | undefined,
+  excluded: Mempool.Excluded | undefined,
   allowances?: Mempool.Allowances,
   recorded: readonly Transaction[] = [],
 ): Mempool.HashedTransaction[] {
@@ -114,7 +114,8 @@ export function buildBlock(
   const fields = l1Fields(ports, members, parent, view > parentView + 1n);
   if (fields === undefined) return undefined;
   const payload = Payload.fromTransactions(transactions);
-  const hashes = new Map(transactions.map(({ envelope, hash }) => [envelope, hash]));
+  const long = transactions.filter(({ envelope }) => envelope.length >= Payload.LOOKED_UP_BYTES_MIN);
+  const hashes = new Map(long.map(({ envelope, hash }) => [envelope, hash]));
   const bytes = Payload.encode(payload);
   const dispersal = disperse(bytes, members.layout);
   const opened = withHashes(bytes, payload, (envelope) => hashes.get(envelope));

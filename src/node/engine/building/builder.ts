@@ -7,12 +7,13 @@ import type { State } from "../../../protocol/consensus/state.ts";
 import * as Epochs from "../../../protocol/Epochs.ts";
 import * as HandoverIndex from "../../../protocol/HandoverIndex.ts";
 import * as Header from "../../../protocol/Header.ts";
+import { KeyMap } from "../../../protocol/lookup/keyMap.ts";
 import * as Payload from "../../../protocol/Payload.ts";
 import type { Height, View } from "../../../protocol/scalars.ts";
-import * as Transaction from "../../../protocol/Transaction.ts";
+import type * as Transaction from "../../../protocol/Transaction.ts";
 import type { LeaseBook } from "../../mempool/leases.ts";
-import { envelopeBytes, type HashedTransaction, type Mempool } from "../../mempool/mempool.ts";
-import { keysOf, type OpenedPayload } from "../../mempool/openPayload.ts";
+import { envelopeBytes, hashed, type HashedTransaction, type Mempool } from "../../mempool/mempool.ts";
+import type { OpenedPayload } from "../../mempool/openPayload.ts";
 import type { BlockBudget } from "../blockBudget.ts";
 import type { Driver } from "../driver.ts";
 import type { Indexer } from "../indexer.ts";
@@ -133,8 +134,8 @@ export class Builder {
     const isEarly = this.#isEarly && envelopeBytes(mempool) < FULL_SHARE * budget.bytes;
     if (isEarly && !isLast) return false;
     const above = this.#ports.knowsAllPayloads() ? blocksAbove(state, payloads, parent) : undefined;
-    const excluded = above && new Set<string>();
-    for (const { opened } of above ?? []) for (const key of keysOf(opened)) excluded?.add(key);
+    const excluded = above && new KeyMap<true>();
+    for (const { opened } of above ?? []) for (const key of opened.keys) excluded?.set(key, true);
     const nowMs = BigInt(clock.wallMs());
     const notFinal = (above ?? []).map(({ header, opened }) => ({ ...header, leased: opened.leased }));
     const allowances = { nowMs, bytes: leases.allowances(nowMs, notFinal) };
@@ -143,7 +144,7 @@ export class Builder {
     const recorded = isHandover ? recorder.forHandover(state, parent, view, untilMs) : [];
     const next = { committee: members.committee.id, timestamp: untilMs - BUILD_MS_MAX, limits: config.limits };
     const plan = above && this.#ports.sealing?.plan({ ...next, above, recorded: recorded ?? [] });
-    for (const key of plan?.withheld ?? []) excluded?.add(key);
+    for (const key of plan?.withheld ?? []) excluded?.set(key, true);
     const room = plan === undefined ? this.#ports : { mempool, config: { ...config, limits: plan.limits } };
     const chosen = chooseTransactions(room, budget, excluded, allowances, recorded);
     const transactions = plan?.complete(chosen) ?? chosen;
@@ -183,10 +184,6 @@ export class Builder {
     this.#awaited = undefined;
     this.#attempt = undefined;
   }
-}
-
-function hashed(transaction: Transaction.Transaction): HashedTransaction {
-  return { ...transaction, hash: Transaction.hash(transaction) };
 }
 
 interface OpenedBlock {

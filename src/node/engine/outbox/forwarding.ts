@@ -1,7 +1,7 @@
 import { assert } from "../../../base/runtime/assert.ts";
 import type { Clock } from "../../../base/runtime/clock.ts";
 import type { BatchSignature } from "../../../protocol/Batch.ts";
-import * as Transaction from "../../../protocol/Transaction.ts";
+import type * as Transaction from "../../../protocol/Transaction.ts";
 import * as Mempool from "../../mempool/mempool.ts";
 import type { Mesh } from "../../mesh/mesh.ts";
 import { TRANSACTIONS_BYTES_MAX, TRANSACTIONS_MAX, type Message } from "../../mesh/message.ts";
@@ -122,9 +122,7 @@ export class Forwarding {
   /** Forgets the transactions that have left the pool, and returns whether any is left. */
   #prune(own: Own): boolean {
     const { entries } = this.#ports.mempool;
-    own.transactions = own.transactions.filter(({ namespace, hash }) =>
-      entries.has(Transaction.keyOf(namespace, hash)),
-    );
+    own.transactions = own.transactions.filter(({ key }) => entries.has(key));
     if (own.transactions.length === 0) this.#own.delete(own);
     return own.transactions.length > 0;
   }

@@ -123,7 +123,12 @@ export class Votes {
     const { mesh, members, payloads, clock } = this.#ports;
     const { vote, signer } = signed;
     const shards = vote.kind === "notarize" ? payloads.shardsOf(vote.block, signer) : undefined;
-    mesh.sendToAll(members.peers, { type: "vote", signed, ...(shards && { shards }) });
+    const seat =
+      vote.kind === "notarize" && shards !== undefined ? payloads.builderIn(vote.block, vote.view) : undefined;
+    const builder = seat === undefined || seat === signer ? undefined : members.peers[seat];
+    if (builder !== undefined) mesh.sendToAll([builder], { type: "vote", signed });
+    const others = members.peers.filter((peer) => peer !== builder);
+    mesh.sendToAll(others, { type: "vote", signed, ...(shards && { shards }) });
     // Defer the payload check, so that the vote goes out first.
     if (vote.kind === "notarize") clock.setTimer(0, () => this.#prepare(vote.block));
   }

@@ -1,4 +1,3 @@
-import { sleep } from "../../../base/runtime/clock.ts";
 import { Notifier } from "../../../base/runtime/notifier.ts";
 import type { EthereumIndexState } from "../../../protocol/api/search.ts";
 import { EMPTY_NAMESPACES } from "../../../protocol/NamespaceTable.ts";
@@ -11,8 +10,8 @@ import { scanBlock } from "./blockScan.ts";
 import { Pace } from "./pace.ts";
 import { occurrenceOf } from "./searchQueries.ts";
 
-/** A new block is left alone for this long, because its submitters are waiting for their receipts. */
-const DELAY_MS = 50;
+/** New blocks are left alone for this long, or until a lookup needs them, because their submitters are waiting for receipts. */
+const DELAY_MS = 500;
 /** How long a lookup waits for the newest blocks to be indexed. */
 export const CATCH_UP_MS = 1_000;
 
@@ -26,6 +25,7 @@ export class EthereumIndexer {
   readonly #index: EthereumIndex;
   readonly #control = new AbortController();
   readonly #progress = new Notifier();
+  readonly #wanted = new Notifier();
   readonly #forNew: InflateBudget;
   readonly #forOld: InflateBudget;
   #rollbacks = 0;
@@ -53,7 +53,7 @@ export class EthereumIndexer {
         const height = this.#next();
         if (height === undefined) {
           await pace.outside(changes.wait({ signal }));
-          await pace.outside(sleep(clock, DELAY_MS, signal));
+          await pace.outside(this.#wanted.wait({ signal, timeout: { clock, ms: DELAY_MS } }));
         } else if (this.#isOld(height) && this.#forOld.refillMs > 0) {
           // Old blocks are read far faster than they were made, so they wait for the spare bytes rather than go without.
           await pace.outside(changes.wait({ signal, timeout: { clock, ms: this.#forOld.refillMs } }));
@@ -77,6 +77,7 @@ export class EthereumIndexer {
     const { signal } = this.#control;
     const [size, untilMs] = [archive.size, clock.monotonicMs() + CATCH_UP_MS];
     while (this.#index.indexed.end < size) {
+      this.#wanted.notify();
       const ms = untilMs - clock.monotonicMs();
       if (ms <= 0 || !(await this.#progress.wait({ signal, timeout: { clock, ms } }))) return "building";
     }

@@ -2,10 +2,11 @@ import { describe, expect, it } from "vitest";
 
 import { keccakHash } from "../../../../src/base/crypto/hash.ts";
 import { chooseTransactions, l1Fields } from "../../../../src/node/engine/building/buildBlock.ts";
-import { add, createMempool } from "../../../../src/node/mempool/mempool.ts";
+import { hashed as withKey, add, createMempool } from "../../../../src/node/mempool/mempool.ts";
 import * as Genesis from "../../../../src/protocol/Genesis.ts";
 import * as HandoverIndex from "../../../../src/protocol/HandoverIndex.ts";
 import * as HandoverRecord from "../../../../src/protocol/HandoverRecord.ts";
+import { KeyMap } from "../../../../src/protocol/lookup/keyMap.ts";
 import * as Payload from "../../../../src/protocol/Payload.ts";
 import type { Header } from "../../../../src/protocol/Header.ts";
 import { Height, NamespaceId } from "../../../../src/protocol/scalars.ts";
@@ -42,7 +43,7 @@ describe("l1Fields", () => {
 
 describe("chooseTransactions", () => {
   const transaction = Transaction.plain(NamespaceId(7n), Uint8Array.of(1, 2, 3));
-  const hashed = { ...transaction, hash: Transaction.hash(transaction) };
+  const hashed = withKey(transaction);
   const mempool = createMempool();
   add(mempool, hashed, "users", 0);
   const ports = { config, mempool };
@@ -50,7 +51,7 @@ describe("chooseTransactions", () => {
 
   it("GOSSIP-3: selects nothing if an ancestor's transactions are unknown", () => {
     expect(chooseTransactions(ports, budget, undefined)).toEqual([]);
-    expect(chooseTransactions(ports, budget, new Set())).toEqual([hashed]);
+    expect(chooseTransactions(ports, budget, new KeyMap())).toEqual([hashed]);
   });
 
   it.each([
@@ -64,14 +65,14 @@ describe("chooseTransactions", () => {
         NamespaceId(BigInt(namespaceOf(at))),
         Uint8Array.of(at >> 8, at, ...new Uint8Array(bytes)),
       );
-      add(full, { ...each, hash: Transaction.hash(each) }, "users", 0);
+      add(full, withKey(each), "users", 0);
     }
     const recorded = [3_000, 800].map((length) => Transaction.plain(HandoverRecord.NAMESPACE, new Uint8Array(length)));
     const fitsBeside = (reserved: readonly Transaction.Transaction[]): boolean => {
       const chosen = chooseTransactions(
         { config, mempool: full },
         { ...budget, bytes: Infinity },
-        new Set(),
+        new KeyMap(),
         undefined,
         reserved,
       );
@@ -82,7 +83,8 @@ describe("chooseTransactions", () => {
   });
 
   it("GOSSIP-3: skips transactions that are in an ancestor", () => {
-    const carried = Transaction.keyOf(hashed.namespace, hashed.hash);
-    expect(chooseTransactions(ports, budget, new Set([carried]))).toEqual([]);
+    const carried = new KeyMap<true>();
+    carried.set({ ...hashed.key }, true);
+    expect(chooseTransactions(ports, budget, carried)).toEqual([]);
   });
 });

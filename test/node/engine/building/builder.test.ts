@@ -11,7 +11,6 @@ import {
 } from "../../../../src/node/engine/building/pacer.ts";
 import { LeaseBook } from "../../../../src/node/mempool/leases.ts";
 import * as Mempool from "../../../../src/node/mempool/mempool.ts";
-import { keysOf } from "../../../../src/node/mempool/openPayload.ts";
 import * as Certificate from "../../../../src/protocol/Certificate.ts";
 import { createContext } from "../../../../src/protocol/consensus/context.ts";
 import type { Event } from "../../../../src/protocol/consensus/input.ts";
@@ -21,6 +20,7 @@ import * as Genesis from "../../../../src/protocol/Genesis.ts";
 import * as HandoverIndex from "../../../../src/protocol/HandoverIndex.ts";
 import * as Header from "../../../../src/protocol/Header.ts";
 import * as History from "../../../../src/protocol/History.ts";
+import { keyOf, type Key } from "../../../../src/protocol/lookup/key.ts";
 import { GENESIS_HEIGHT, NamespaceId, View } from "../../../../src/protocol/scalars.ts";
 import * as Transaction from "../../../../src/protocol/Transaction.ts";
 import { fixedL1 } from "../support/fixedL1.ts";
@@ -39,9 +39,9 @@ interface SetUp extends OpenPayloads {
   /** Asks for the block of a view. */
   readonly build: (view: bigint, parent?: Header.Header) => void;
   /** The blocks built since the last call, as header and mempool keys. A failed build is undefined. */
-  readonly built: () => (readonly [Header.Header, readonly string[]] | undefined)[];
+  readonly built: () => (readonly [Header.Header, readonly Key[]] | undefined)[];
   /** Puts a transaction into the pool, and returns its key. */
-  readonly submit: (bytes?: number) => string;
+  readonly submit: (bytes?: number) => Key;
 }
 
 async function setUp(): Promise<SetUp> {
@@ -91,15 +91,15 @@ async function setUp(): Promise<SetUp> {
     built: () => {
       return events.splice(0).map((event) => {
         if (event.type !== "built") return undefined;
-        return [event.header, [...keysOf(keeper.opened(Header.hash(event.header)) ?? { namespaces: [] })]] as const;
+        return [event.header, keeper.opened(Header.hash(event.header))?.keys ?? []] as const;
       });
     },
     submit: (bytes = 10) => {
       const transaction = Transaction.plain(NamespaceId(7n), new Uint8Array(bytes).fill(++submitted));
-      const hashed = { ...transaction, hash: Transaction.hash(transaction) };
+      const hashed = Mempool.hashed(transaction);
       expect(Mempool.add(mempool, hashed, "users", 0)).toBeUndefined();
       builder.wake();
-      return Transaction.keyOf(hashed.namespace, hashed.hash);
+      return keyOf(hashed.namespace, hashed.hash);
     },
   };
 }
@@ -141,7 +141,7 @@ describe("Builder", () => {
     build(2n);
     expect(built()).toEqual([]);
     submit(budget.bytes - 1_000);
-    expect(built()).toMatchObject([[{ viewNumber: 2n }, [key, expect.any(String)]]]);
+    expect(built()).toMatchObject([[{ viewNumber: 2n }, [key, expect.anything()]]]);
   });
 
   it("LOAD-3: waits longer under a heavy load, and counts only the envelopes towards a full block", async () => {
@@ -217,7 +217,7 @@ describe("Builder", () => {
     world.index = HandoverIndex.transaction(1, new Uint8Array(32));
     build(51n, last);
     clock.advance(config.emptyBlockDelayMs);
-    const key = Transaction.keyOf(HandoverIndex.NAMESPACE, Transaction.hash(world.index));
+    const key = keyOf(HandoverIndex.NAMESPACE, Transaction.hash(world.index));
     expect(built()).toMatchObject([[{ nextCommittee: 1n }, [key]]]);
   });
 

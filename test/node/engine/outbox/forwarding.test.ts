@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import { Forwarding, LEFT_OUT_BYTES_MAX, type Schedule } from "../../../../src/node/engine/outbox/forwarding.ts";
 import * as Mempool from "../../../../src/node/mempool/mempool.ts";
 import { TRANSACTIONS_BYTES_MAX, TRANSACTIONS_MAX } from "../../../../src/node/mesh/message.ts";
+import { keyOf } from "../../../../src/protocol/lookup/key.ts";
 import { NamespaceId } from "../../../../src/protocol/scalars.ts";
 import * as Transaction from "../../../../src/protocol/Transaction.ts";
 import { manualClock } from "../../../support/manualClock.ts";
@@ -55,7 +56,7 @@ function setUp(seats = SEATS): SetUp {
     },
     submit: (bytes = 10) => {
       const transaction = Transaction.plain(NamespaceId(7n), new Uint8Array(bytes).fill(++submitted));
-      const hashed = { ...transaction, hash: Transaction.hash(transaction) };
+      const hashed = Mempool.hashed(transaction);
       Mempool.add(mempool, hashed, "users", 0);
       forwarding.submitted([hashed]);
       return hashed;
@@ -139,7 +140,7 @@ describe("Forwarding", () => {
     const { namespace, hash } = submit();
     submit();
     await sent();
-    Mempool.markIncluded(mempool, [Transaction.keyOf(namespace, hash)]);
+    Mempool.markIncluded(mempool, [keyOf(namespace, hash)]);
     forwarding.connected(peerOf(0));
     enterView(4n, [0, 1, 2, 3]);
     expect(await sent()).toEqual(once(0, 2));
@@ -162,7 +163,7 @@ describe("Forwarding", () => {
   it("lists its users' transactions that are not final", () => {
     const { forwarding, mempool, submit } = inEpoch();
     const [first, second] = [submit(), submit()];
-    Mempool.markIncluded(mempool, [Transaction.keyOf(first.namespace, first.hash)]);
+    Mempool.markIncluded(mempool, [keyOf(first.namespace, first.hash)]);
     expect(forwarding.waiting()).toEqual([second]);
   });
 });

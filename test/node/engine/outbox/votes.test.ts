@@ -184,6 +184,22 @@ describe("proposals", () => {
     ]);
   });
 
+  it("DA-8: a vote carries no shards to the leader that built the block, unless it is proposed again", async () => {
+    const { votes, keeper, sent } = await setUp();
+    const { header: own, dispersal } = proposedBlock(5_000);
+    const [proposer = 0] = OTHERS;
+    const header = { ...own, proposer };
+    const block = Header.hash(header);
+    keeper.learn(header, View(1n));
+    keeper.takeShards(block, SEAT, shardsFor(dispersal, SEAT));
+    for (const view of [1n, 2n]) {
+      votes.sign(Vote.notarize(epoch, View(view), block));
+      await votes.settled();
+      const carried = sent.splice(0).map(([to, message]) => [to, message.type === "vote" && "shards" in message]);
+      expect(carried).toEqual(OTHERS.map((seat) => [peerOf(seat), view === 2n || seat !== proposer]));
+    }
+  });
+
   it("HAND-2: a re-proposed block needs no payload, because its voters have already certified it", async () => {
     const set = await setUp(config.inlineTotalBytesMax);
     await propose(set, proposedBlock(100), 3n);

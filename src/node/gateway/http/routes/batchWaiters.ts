@@ -5,6 +5,8 @@ import type { BatchQueries, GatewayQueries } from "../../../../protocol/api/gate
 import type { SubmitOutcome } from "../../../../protocol/api/submission.ts";
 import { numberAt, type Included, type Offer, type Report } from "../../../../protocol/api/submissionStream.ts";
 import * as Batch from "../../../../protocol/Batch.ts";
+import { keysOf, type Key } from "../../../../protocol/lookup/key.ts";
+import { KeyMap } from "../../../../protocol/lookup/keyMap.ts";
 import { contents as contentsOf, type Contents } from "../../../../protocol/Payload.ts";
 import type { Height, NamespaceId } from "../../../../protocol/scalars.ts";
 import { asProblem } from "../errors/failures.ts";
@@ -14,7 +16,6 @@ import { Shield } from "../limits/shield.ts";
 import { createChainReader, type ChainReader } from "./chainReader.ts";
 import { Receipts } from "./receipts.ts";
 import { refusalOf } from "./submitHandlers.ts";
-import { keysOf } from "./transactionKeys.ts";
 import { WAIT_MS } from "./waiters.ts";
 
 /** How many blocks are read from disk for one batch, to prove transactions that were final before it came. */
@@ -42,7 +43,10 @@ interface Waiting {
 interface Waiter {
   readonly batch: Waiting;
   readonly position: number;
-  readonly key: string;
+  readonly key: Key;
+  /** All waiters for one transaction form a list, newest first. */
+  newer: Waiter | undefined;
+  older: Waiter | undefined;
 }
 
 type Places = Map<NamespaceId, Included["places"][number][]>;
@@ -68,8 +72,8 @@ export class BatchWaiters {
   readonly #ports: BatchWaiterPorts;
   readonly #reader: ChainReader;
   readonly #receipts = new Receipts();
-  /** By `Transaction.keyOf`. */
-  readonly #waiters = new Map<string, Set<Waiter>>();
+  /** The newest waiter for each transaction. */
+  readonly #waiters = new KeyMap<Waiter>();
   readonly #shield: Shield;
   readonly close: () => void;
 
@@ -103,17 +107,19 @@ export class BatchWaiters {
     };
     const waiting: Waiting = { client, first, waiters: [], left: keys.length, end };
     for (const [position, key] of keys.entries()) {
-      const waiter = { batch: waiting, position, key };
+      const older = this.#waiters.get(key);
+      const waiter: Waiter = { batch: waiting, position, key, newer: undefined, older };
+      if (older !== undefined) older.newer = waiter;
       waiting.waiters.push(waiter);
-      this.#waiters.set(key, (this.#waiters.get(key) ?? new Set<Waiter>()).add(waiter));
+      this.#waiters.set(key, waiter);
     }
     if (final.size > 0) this.#proveFinal(waiting, batch.namespace, final).catch(fail);
     const fresh = [...keys.keys()].filter((position) => !final.has(position));
     if (fresh.length > 0) {
       batches
         .submit(
-          Batch.part(batch, fresh),
-          fresh.flatMap((position) => keys[position] ?? []),
+          final.size === 0 ? batch : Batch.part(batch, fresh),
+          keys.filter((_, position) => !final.has(position)),
           client.address,
         )
         .then((outcomes) => {
@@ -194,10 +200,11 @@ export class BatchWaiters {
   }
 
   #remove(waiter: Waiter): void {
-    const { batch, position, key } = waiter;
-    const same = this.#waiters.get(key);
-    if (same?.size === 1) this.#waiters.delete(key);
-    else same?.delete(waiter);
+    const { batch, position, key, newer, older } = waiter;
+    if (older !== undefined) older.newer = newer;
+    if (newer !== undefined) newer.older = older;
+    else if (older !== undefined) this.#waiters.set(key, older);
+    else this.#waiters.delete(key);
     batch.waiters[position] = undefined;
     batch.left -= 1;
     if (batch.left === 0) batch.end();
@@ -208,7 +215,7 @@ export class BatchWaiters {
     const found = new Map<StreamClient, Places>();
     for (const { namespace, leaves } of contents) {
       for (const [index, key] of keysOf(namespace, leaves).entries()) {
-        for (const waiter of this.#waiters.get(key) ?? []) {
+        for (let waiter = this.#waiters.get(key); waiter !== undefined; waiter = waiter.older) {
           const { client, first } = waiter.batch;
           const own: Places = found.get(client) ?? new Map<NamespaceId, Included["places"][number][]>();
           const places = own.get(namespace) ?? [];

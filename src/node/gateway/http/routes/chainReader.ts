@@ -1,4 +1,4 @@
-import { hashBytes, hashFromBytes, type Hash } from "../../../../base/crypto/hash.ts";
+import { hashBytes, hashFromBytes, unpackHashes, type Hash } from "../../../../base/crypto/hash.ts";
 import * as Merkle from "../../../../base/crypto/merkle.ts";
 import { assert, expectPresent } from "../../../../base/runtime/assert.ts";
 import { keepNewest } from "../../../../base/runtime/keepNewest.ts";
@@ -128,7 +128,8 @@ export function createChainReader(queries: GatewayQueries): ChainReader {
 
 function treesOf(contents: Payload.Contents): Trees {
   const transactions = new Map<NamespaceId, Merkle.Tree>();
-  const table = contents.map(({ namespace, hashes }) => {
+  const table = contents.map(({ namespace, leaves }) => {
+    const hashes = unpackHashes(leaves);
     const tree = Merkle.tree(hashes.map(hashBytes));
     transactions.set(namespace, tree);
     return { namespace, txCount: BigInt(hashes.length), txRoot: hashFromBytes(Merkle.rootOf(tree)) };
