@@ -3,6 +3,8 @@ import { ed25519 } from "@noble/curves/ed25519.js";
 export const ED25519_KEY_BYTES = 32;
 export const ED25519_SIGNATURE_BYTES = 64;
 export const ED25519_SEED_BYTES = 32;
+/** The bytes before the seed in a PKCS #8 key (RFC 8410 section 7), as hexadecimal. */
+export const ED25519_PKCS8_PREFIX = "302e020100300506032b657004220420";
 
 /** The public key of a seed. */
 export function ed25519KeyOf(seed: Uint8Array): Uint8Array {

@@ -2,6 +2,7 @@ import { ed25519 } from "@noble/curves/ed25519.js";
 
 import {
   ED25519_KEY_BYTES,
+  ED25519_PKCS8_PREFIX,
   ED25519_SEED_BYTES,
   ED25519_SIGNATURE_BYTES,
   signEd25519,
@@ -42,15 +43,12 @@ export function isWeakEd25519Key(key: Uint8Array): boolean {
   }
 }
 
-/** The bytes before the seed in a private key's DER encoding (RFC 8410). */
-const SEED_PREFIX = "302e020100300506032b657004220420";
-
 /** Returns a function that gives the same signatures as `signEd25519`, but ten times sooner in Node. */
 export function ed25519SignerOf(seed: Uint8Array): (message: Uint8Array) => Uint8Array {
   if (native === undefined || seed.length !== ED25519_SEED_BYTES) return (message) => signEd25519(seed, message);
   const { createPrivateKey, sign } = process.getBuiltinModule("node:crypto");
   const { Buffer } = process.getBuiltinModule("node:buffer");
-  const der = Buffer.concat([Buffer.from(SEED_PREFIX, "hex"), seed]);
+  const der = Buffer.concat([Buffer.from(ED25519_PKCS8_PREFIX, "hex"), seed]);
   const key = createPrivateKey({ key: der, format: "der", type: "pkcs8" });
   der.fill(0);
   return (message) => new Uint8Array(sign(null, message, key));

@@ -3,7 +3,7 @@ import { createPrivateKey, createPublicKey, webcrypto, type X509Certificate } fr
 
 import * as x509 from "@peculiar/x509";
 
-import { ED25519_SEED_BYTES } from "../../base/crypto/ed25519.ts";
+import { ED25519_PKCS8_PREFIX, ED25519_SEED_BYTES } from "../../base/crypto/ed25519.ts";
 import { peerIdFromKey, type PeerId } from "./transport.ts";
 
 /**
@@ -22,8 +22,6 @@ export class TransportSeedError extends Error {
   override readonly name = "TransportSeedError";
 }
 
-/** The bytes before the seed in a PKCS #8 ed25519 key (RFC 8410 section 7). */
-const PKCS8_PREFIX = Buffer.from("302e020100300506032b657004220420", "hex");
 const SPKI_PREFIX_BYTES = 12;
 const ALGORITHM = { name: "Ed25519" };
 /** The validity period is not checked, because clocks differ and the stake table determines which keys are valid. */
@@ -34,7 +32,7 @@ function pkcs8(seed: Uint8Array): Buffer {
   if (seed.length !== ED25519_SEED_BYTES) {
     throw new TransportSeedError(`a transport seed must be 32 bytes, not ${String(seed.length)}`);
   }
-  return Buffer.concat([PKCS8_PREFIX, seed]);
+  return Buffer.concat([Buffer.from(ED25519_PKCS8_PREFIX, "hex"), seed]);
 }
 
 export async function createIdentity(seed: Uint8Array): Promise<TransportIdentity> {
