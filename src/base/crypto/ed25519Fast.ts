@@ -43,7 +43,7 @@ export function isWeakEd25519Key(key: Uint8Array): boolean {
   }
 }
 
-/** Returns a function that gives the same signatures as `signEd25519`, but ten times sooner in Node. */
+/** Returns a function that gives the same signatures as `signEd25519`, but faster in Node. */
 export function ed25519SignerOf(seed: Uint8Array): (message: Uint8Array) => Uint8Array {
   if (native === undefined || seed.length !== ED25519_SEED_BYTES) return (message) => signEd25519(seed, message);
   const { createPrivateKey, sign } = process.getBuiltinModule("node:crypto");

@@ -18,7 +18,7 @@ export function verifyEd25519Native(key: Uint8Array, message: Uint8Array, signat
   return verify(null, message, parsed(key), signature);
 }
 
-/** Parsing a key takes as long as checking a signature. */
+/** A lease signs every batch with the same key, so each key is parsed once. */
 function parsed(key: Uint8Array): KeyObject {
   const name = toHex(key);
   const object =

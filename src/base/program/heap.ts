@@ -43,7 +43,7 @@ function ownHeap(): Heap {
 }
 
 /**
- * Keeps the memory of a node or gateway level. The heap's limit is high so that a heavy load causes few collections. Under a steady
+ * Limits the garbage in a node or gateway. The heap's limit is high so that a heavy load causes few collections. Under a steady
  * load, garbage would then pile up for minutes, to several times the live data.
  */
 export function collectRegularly(heap = ownHeap()): void {

@@ -23,7 +23,7 @@ export const FRAGMENT_BYTES = 64 * 1024;
 const MESSAGE_HEADER_BYTES_MAX = 6;
 export const FRAME_BODY_BYTES_MAX = FRAGMENT_BYTES + MESSAGE_HEADER_BYTES_MAX;
 export const FRAME_HEADER_BYTES = 5;
-/** Clearing less memory than this costs nothing. */
+/** Below this size, zero-filling is too cheap to be worth skipping. */
 const UNCLEARED_BYTES_MIN = 4_096;
 
 const HELLO_MAGIC = Buffer.from("crema", "ascii");

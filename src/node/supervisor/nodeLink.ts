@@ -49,7 +49,7 @@ export function createNodeLink(
         found = await blocksFrom(from);
       }
       const entries = await core.evidence(evidence, EVIDENCE_MAX);
-      // Reports that are not healthy, or that end a pause, are made anew.
+      // Reuse the last reports only if the node was healthy and blocks are still arriving.
       const isFresh = found.blocks.length > 0 && last?.reports.health.problems.length === 0;
       if (last === undefined || !isFresh || clock.monotonicMs() - last.atMs >= REPORTS_MS) {
         const resume = await core.resume();
