@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 /**
- * Compiles `kernels.c` twice. The WebAssembly becomes text in `kernelsBinary.ts`, so that every bundler carries it along. The addon
+ * Compiles `kernels.c`. The WebAssembly becomes text in `kernelsBinary.ts`, so that every bundler carries it along. The addon
  * for Linux on x86-64 is a file beside it. Any machine with the compiler can build both.
  */
 
@@ -29,19 +29,21 @@ const NATIVE = [
   "-fPIC",
   "-fvisibility=hidden",
   "-ffreestanding",
+  "-ffunction-sections",
   "-Wall",
   "-Werror",
 ];
 const AVX2 = ["-mavx2", "-mbmi", "-mbmi2"];
+const AVX512 = [...AVX2, "-mavx512vl", "-mprefer-vector-width=256"];
 /** The addon names no C library, so it loads with glibc and with musl. */
-const NATIVE_LINK = ["-shared", "-nostdlib", "-fuse-ld=lld", "-Wl,--strip-all,--build-id=none,-z,noexecstack,-z,now"];
+const NATIVE_LINK = ["-shared", "-nostdlib", "-fuse-ld=lld", "-Wl,--gc-sections,--strip-all,--build-id=none,-z,noexecstack,-z,now"];
 const SOURCES = ["kernels.h", "kernels.c", "kernelsAddon.c"];
 
 /** Ties the binaries to the sources and the flags, so that a test can notice a stale one without a compiler. */
 export function fingerprintOf(base64: string): string {
   const sources = SOURCES.map((name) => readFileSync(join(FOLDER, name), "utf8").replaceAll("\r", ""));
   return createHash("sha256")
-    .update(JSON.stringify([COMPILER, COMPILE, LINK, NATIVE, AVX2, NATIVE_LINK, sources, base64]))
+    .update(JSON.stringify([COMPILER, COMPILE, LINK, NATIVE, AVX2, AVX512, NATIVE_LINK, sources, base64]))
     .update(readFileSync(join(FOLDER, ADDON)))
     .digest("hex");
 }
@@ -60,10 +62,12 @@ function compile(): string {
     const [object, binary] = [join(folder, "kernels.o"), join(folder, "kernels.wasm")];
     runCompiler([...COMPILE, "kernels.c", "-o", object]);
     runCompiler([...LINK, object, "-o", binary]);
-    const [native, glue] = [join(folder, "native.o"), join(folder, "glue.o")];
-    runCompiler([...NATIVE, ...AVX2, "-c", "kernels.c", "-o", native]);
-    runCompiler([...NATIVE, "-c", "kernelsAddon.c", "-o", glue]);
-    runCompiler([...NATIVE, ...NATIVE_LINK, native, glue, "-o", ADDON]);
+    const parts = [[...AVX2, "kernels.c"], [...AVX512, "kernels.c"], ["kernelsAddon.c"]].map((input, index) => {
+      const part = join(folder, `${String(index)}.o`);
+      runCompiler([...NATIVE, "-c", ...input, "-o", part]);
+      return part;
+    });
+    runCompiler([...NATIVE, ...NATIVE_LINK, ...parts, "-o", ADDON]);
     return readFileSync(binary, "base64");
   } finally {
     rmSync(folder, { recursive: true });

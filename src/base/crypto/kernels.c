@@ -1,5 +1,6 @@
 // Keccak-256 of several inputs at a time, and matrix products over GF(2^8). It is compiled to WebAssembly with 128-bit SIMD,
-// and for x86-64 with AVX2. Nothing here allocates. kernels.ts lays out the memory. Rebuild with `npm run build:kernels`.
+// and for x86-64 with AVX2 and with AVX-512. Nothing here allocates. kernels.ts lays out the memory. Rebuild with
+// `npm run build:kernels`.
 #include "kernels.h"
 
 #ifdef __wasm__
@@ -7,7 +8,12 @@
 #define LANES 2
 #define SHUFFLE __builtin_wasm_swizzle_i8x16
 #else
+#ifdef __AVX512VL__
+#define EXPORT(name) void name##Avx512
+#else
 #define EXPORT(name) void name
+#endif
+// AVX-512 gains from its rotations and its extra registers. Wider vectors would add little, and slow some processors down.
 #define LANES 4
 #define SHUFFLE __builtin_ia32_pshufb128
 #endif

@@ -11,7 +11,7 @@ export interface KernelFunctions {
 
 /** What tells one build of `kernels.c` from the other. */
 export interface KernelBuild {
-  readonly kind: "webassembly" | "avx2";
+  readonly kind: "webassembly" | "avx2" | "avx512";
   /** How many inputs it hashes at a time. */
   readonly lanes: number;
   readonly memory: ArrayBuffer;

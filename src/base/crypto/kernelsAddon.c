@@ -47,7 +47,7 @@ static Value call_hash_one(Env env, Call call) {
   return NULL;
 }
 
-static Value call_hash_many(Env env, Call call) {
+static Value call_in_lanes(Env env, Call call, HashMany *hash) {
   int64_t a[5];
   uint8_t *memory = read_call(env, call, 5, a);
   if (!memory) return refuse(env);
@@ -56,9 +56,12 @@ static Value call_hash_many(Env env, Call call) {
   if (a[0] != 0 || spans_at % 4 || !fits(spans_at, 8 * count) || out < 0 || out + 32 * count > spans_at) return refuse(env);
   const Span *spans = (const Span *)(memory + spans_at);
   for (int64_t i = 0; i < count; i++) if (!fits(spans[i].start, spans[i].length)) return refuse(env);
-  hashMany(memory, spans, count, a[3], memory + out);
+  hash(memory, spans, count, a[3], memory + out);
   return NULL;
 }
+
+static Value call_hash_many(Env env, Call call) { return call_in_lanes(env, call, hashMany); }
+static Value call_hash_many_avx512(Env env, Call call) { return call_in_lanes(env, call, hashManyAvx512); }
 
 static Value call_multiply(Env env, Call call) {
   int64_t a[6];
@@ -72,13 +75,16 @@ static Value call_multiply(Env env, Call call) {
 }
 
 // The processor must have the instructions, and the operating system must save their registers.
-static int has_avx2(void) {
-  unsigned a, b, c, d;
-  const unsigned basic = bit_OSXSAVE | bit_AVX, extended = bit_AVX2 | bit_BMI | bit_BMI2;
+static int supports(unsigned instructions, unsigned registers) {
+  unsigned a, b, c, d, saved;
+  const unsigned basic = bit_OSXSAVE | bit_AVX, extended = bit_AVX2 | bit_BMI | bit_BMI2 | instructions;
   if (!__get_cpuid(1, &a, &b, &c, &d) || (c & basic) != basic) return 0;
-  __asm__ volatile("xgetbv" : "=a"(a), "=d"(d) : "c"(0));
-  return (a & 6) == 6 && __get_cpuid_count(7, 0, &a, &b, &c, &d) && (b & extended) == extended;
+  __asm__ volatile("xgetbv" : "=a"(saved), "=d"(d) : "c"(0));
+  return (saved & registers) == registers && __get_cpuid_count(7, 0, &a, &b, &c, &d) && (b & extended) == extended;
 }
+
+static int has_avx2(void) { return supports(0, 0x06); }
+static int has_avx512(void) { return supports(bit_AVX512F | bit_AVX512VL, 0xe6); }
 
 static int add(Env env, Value exports, const char *name, Value (*function)(Env, Call), void *memory) {
   Value value;
@@ -92,6 +98,7 @@ __attribute__((visibility("default"))) Value napi_register_module_v1(Env env, Va
   if (!has_avx2() || napi_create_arraybuffer(env, MEMORY_BYTES, &memory, &buffer)) return exports;
   if (napi_create_reference(env, buffer, 1, &kept) || add(env, exports, "hashOne", call_hash_one, memory)) return exports;
   if (add(env, exports, "hashMany", call_hash_many, memory) || add(env, exports, "multiply", call_multiply, memory)) return exports;
+  if (has_avx512() && add(env, exports, "hashManyAvx512", call_hash_many_avx512, memory)) return exports;
   napi_set_named_property(env, exports, "buffer", buffer);
   return exports;
 }

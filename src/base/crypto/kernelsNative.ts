@@ -2,32 +2,41 @@ import { fileURLToPath } from "node:url";
 
 import { equalBytes } from "../codec/hex.ts";
 import { keccak256Many } from "./hash.ts";
-import { Kernels, useKernels, type KernelFunctions } from "./kernels.ts";
+import { Kernels, useKernels, type KernelBuild, type KernelFunctions } from "./kernels.ts";
 
 const ADDON = fileURLToPath(new URL("../../../src/base/crypto/kernels-linux-x64.node", import.meta.url));
 
-/** The build of the kernels for AVX2. Undefined on other platforms and processors, or if the file cannot be loaded. */
-export function loadNativeKernels(path = ADDON): Kernels | undefined {
-  if (process.platform !== "linux" || process.arch !== "x64") return undefined;
+interface Addon extends KernelFunctions {
+  readonly buffer: ArrayBuffer;
+  readonly hashManyAvx512?: KernelFunctions["hashMany"];
+}
+
+/** The builds in the addon that this processor can run, fastest first. None on other platforms, or if the file cannot be loaded. */
+export function loadNativeKernels(path = ADDON): readonly Kernels[] {
+  if (process.platform !== "linux" || process.arch !== "x64") return [];
   const addon = { exports: {} };
   try {
     process.dlopen(addon, path);
   } catch {
-    return undefined;
+    return [];
   }
   const { exports } = addon;
-  if (!isUsable(exports)) return undefined;
-  return new Kernels(exports, { kind: "avx2", lanes: 4, memory: exports.buffer, reservedBytes: 0 });
+  if (!isUsable(exports)) return [];
+  const build = (kind: KernelBuild["kind"], functions: KernelFunctions): Kernels =>
+    new Kernels(functions, { kind, lanes: 4, memory: exports.buffer, reservedBytes: 0 });
+  const { hashManyAvx512: hashMany } = exports;
+  return [...(hashMany === undefined ? [] : [build("avx512", { ...exports, hashMany })]), build("avx2", exports)];
 }
 
-/** The addon exports nothing on a processor that lacks its instructions. */
-function isUsable(exports: object): exports is KernelFunctions & { readonly buffer: ArrayBuffer } {
+/** The addon exports nothing on a processor that lacks AVX2. */
+function isUsable(exports: object): exports is Addon {
   return "buffer" in exports;
 }
 
-/** Nodes and gateways call this, because AVX2 hashes twice as fast. The SDK stays with WebAssembly, which any bundler can carry. */
+/** Nodes and gateways call this, because the addon hashes at least twice as fast. The SDK stays with WebAssembly, which any bundler can carry. */
 export function preferNativeKernels(): void {
-  const native = loadNativeKernels();
   const samples = [0, 65, 135, 136, 300].map((length) => Uint8Array.from({ length }, (_, at) => at + length));
-  if (native !== undefined && equalBytes(native.hashMany(samples, 1), keccak256Many(samples, 1))) useKernels(native);
+  const expected = keccak256Many(samples, 1);
+  const native = loadNativeKernels().find((build) => equalBytes(build.hashMany(samples, 1), expected));
+  if (native !== undefined) useKernels(native);
 }

@@ -23,8 +23,10 @@ import { multiplyPlainly } from "../../../src/protocol/dispersal/reedSolomon.ts"
 const noise = (length: number, seed: number): Uint8Array =>
   new Uint8Array(createHash("shake128", { outputLength: length }).update(String(seed)).digest());
 const hexOf = (parts: readonly Uint8Array[]): string => toHex(concatBytes(...parts));
-const [portable, native] = [kernels, loadNativeKernels()];
-const hasAvx2 = existsSync("/proc/cpuinfo") && / avx2 .*bmi2/.test(readFileSync("/proc/cpuinfo", "utf8"));
+// An earlier test in this process may have started a node, which switches to the addon.
+const [portable, native] = [loadKernels(KERNELS_BASE64), loadNativeKernels()];
+const flags = new Set(existsSync("/proc/cpuinfo") ? readFileSync("/proc/cpuinfo", "utf8").split(/\s+/) : []);
+const hasAvx2 = flags.has("avx2") && flags.has("bmi2");
 
 afterEach(() => {
   vi.unstubAllGlobals();
@@ -42,11 +44,12 @@ describe("the kernels", () => {
     expect(loadKernels(KERNELS_BASE64)).toBeUndefined();
   });
 
-  it("use AVX2 in a node exactly where the processor has it, and WebAssembly if the addon is missing", () => {
-    preferNativeKernels();
-    expect(kernels?.kind).toBe(hasAvx2 ? "avx2" : "webassembly");
+  it("use the best instructions that the processor has in a node, and WebAssembly if the addon is missing", () => {
     useKernels(portable);
-    expect(loadNativeKernels(fileURLToPath(import.meta.url))).toBeUndefined();
+    preferNativeKernels();
+    expect(kernels?.kind).toBe(flags.has("avx512vl") ? "avx512" : hasAvx2 ? "avx2" : "webassembly");
+    useKernels(portable);
+    expect(loadNativeKernels(fileURLToPath(import.meta.url))).toEqual([]);
   });
 
   it.runIf(hasAvx2)("refuse, as an addon, every range outside their memory", () => {
@@ -76,7 +79,7 @@ describe("the kernels", () => {
   });
 });
 
-describe.each([portable, native].flatMap((build) => build ?? []))("the kernels for $kind", (build) => {
+describe.each([portable, ...native].flatMap((build) => build ?? []))("the kernels for $kind", (build) => {
   beforeAll(() => useKernels(build));
   afterAll(() => useKernels(portable));
 
