@@ -1,4 +1,4 @@
-import { parseEther, Wallet, type HDNodeWallet } from "ethers";
+import { parseEther, type Wallet } from "ethers";
 
 import { keccakHash, type Hash } from "../src/base/crypto/hash.ts";
 import { sleep, systemClock } from "../src/base/runtime/clock.ts";
@@ -6,6 +6,7 @@ import { Height, type NamespaceId } from "../src/protocol/scalars.ts";
 import type { Client } from "../src/sdk/client.ts";
 import { signEthereum } from "../src/sdk/transactions/ethereum.ts";
 import { despiteOutages } from "./retries.ts";
+import { randomWallet } from "./stakers.ts";
 
 /** Tracks a rollup user's transaction from signing to inclusion. */
 export interface UserTransaction {
@@ -55,7 +56,7 @@ export function createRollup(options: RollupOptions): Rollup {
     transactions: state.transactions,
     height: () => state.height,
     run: async (signal) => {
-      const users: User[] = Array.from({ length: options.users }, () => ({ wallet: Wallet.createRandom(), nonce: 0 }));
+      const users: User[] = Array.from({ length: options.users }, () => ({ wallet: randomWallet(), nonce: 0 }));
       const spending = users.map((from, index) =>
         spend(state, from, users[(index + 1) % users.length] ?? from, signal),
       );
@@ -74,7 +75,7 @@ interface State extends RollupOptions {
 }
 
 interface User {
-  readonly wallet: HDNodeWallet;
+  readonly wallet: Wallet;
   nonce: number;
 }
 

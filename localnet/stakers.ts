@@ -25,6 +25,11 @@ const KEY_BYTES = 32;
 /** The validators' names, in order of registration. */
 const NAMES = ["Old Ferry", "Northwind", "Copper Lane", "Quiet Hill", "Harbour Nine"];
 
+/** `Wallet.createRandom` would also derive a mnemonic, which is slow. */
+export function randomWallet(): Wallet {
+  return new Wallet(toHex(systemRandom.bytes(KEY_BYTES)));
+}
+
 /** Accounts and their stake on the local L1. */
 export interface Stakers {
   /** A fresh account with ether for gas. */
@@ -45,8 +50,7 @@ export async function createStakers(provider: RpcProvider, book: AddressBook): P
   const token = developmentTokenAt(book.token, bank);
 
   async function fundedWallet(): Promise<Wallet> {
-    // `Wallet.createRandom` would also derive a mnemonic, which is slow.
-    const wallet = new Wallet(toHex(systemRandom.bytes(KEY_BYTES)), provider);
+    const wallet = randomWallet().connect(provider);
     await mined(bank.sendTransaction({ to: wallet.address, value: ACCOUNT_WEI }));
     return wallet;
   }

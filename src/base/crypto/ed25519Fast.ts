@@ -1,3 +1,5 @@
+import type { KeyObject } from "node:crypto";
+
 import { ed25519 } from "@noble/curves/ed25519.js";
 
 import {
@@ -5,6 +7,7 @@ import {
   ED25519_PKCS8_PREFIX,
   ED25519_SEED_BYTES,
   ED25519_SIGNATURE_BYTES,
+  ed25519KeyOf,
   signEd25519,
   verifyEd25519,
 } from "./ed25519.ts";
@@ -43,13 +46,29 @@ export function isWeakEd25519Key(key: Uint8Array): boolean {
   }
 }
 
-/** Returns a function that gives the same signatures as `signEd25519`, but faster in Node. */
-export function ed25519SignerOf(seed: Uint8Array): (message: Uint8Array) => Uint8Array {
-  if (native === undefined || seed.length !== ED25519_SEED_BYTES) return (message) => signEd25519(seed, message);
-  const { createPrivateKey, sign } = process.getBuiltinModule("node:crypto");
+/** Undefined where Node's implementation is missing. */
+function nativeKeyOf(seed: Uint8Array): KeyObject | undefined {
+  if (native === undefined || seed.length !== ED25519_SEED_BYTES) return undefined;
+  const { createPrivateKey } = process.getBuiltinModule("node:crypto");
   const { Buffer } = process.getBuiltinModule("node:buffer");
   const der = Buffer.concat([Buffer.from(ED25519_PKCS8_PREFIX, "hex"), seed]);
   const key = createPrivateKey({ key: der, format: "der", type: "pkcs8" });
   der.fill(0);
+  return key;
+}
+
+/** Gives the same key as `ed25519KeyOf`, whose first call spends 60 ms on its tables. */
+export function ed25519KeyOfFast(seed: Uint8Array): Uint8Array {
+  const key = nativeKeyOf(seed);
+  if (key === undefined) return ed25519KeyOf(seed);
+  const { createPublicKey } = process.getBuiltinModule("node:crypto");
+  return new Uint8Array(createPublicKey(key).export({ format: "der", type: "spki" }).subarray(-ED25519_KEY_BYTES));
+}
+
+/** Returns a function that gives the same signatures as `signEd25519`, but faster in Node. */
+export function ed25519SignerOf(seed: Uint8Array): (message: Uint8Array) => Uint8Array {
+  const key = nativeKeyOf(seed);
+  if (key === undefined) return (message) => signEd25519(seed, message);
+  const { sign } = process.getBuiltinModule("node:crypto");
   return (message) => new Uint8Array(sign(null, message, key));
 }

@@ -1,13 +1,8 @@
 import { multiaddr, type Component } from "@multiformats/multiaddr";
 
 import { concatBytes, equalBytes, toHex, type Hex } from "../../base/codec/hex.ts";
-import {
-  ED25519_KEY_BYTES,
-  ED25519_SIGNATURE_BYTES,
-  ed25519KeyOf,
-  signEd25519,
-  verifyEd25519,
-} from "../../base/crypto/ed25519.ts";
+import { ED25519_KEY_BYTES, ED25519_SIGNATURE_BYTES } from "../../base/crypto/ed25519.ts";
+import { ed25519KeyOfFast, ed25519SignerOf, verifyEd25519Fast } from "../../base/crypto/ed25519Fast.ts";
 import { hashStruct, signingDigest, type StructType } from "../../base/crypto/typedData.ts";
 import { messageOf } from "../../base/runtime/errors.ts";
 import { separator, type Domain } from "../../protocol/Domain.ts";
@@ -115,14 +110,14 @@ function digest(address: string, { operator, domain }: FieldOwner): Uint8Array {
  * address.
  */
 export function signNetworkField(seed: Uint8Array, address: string, owner: FieldOwner): Uint8Array {
-  const signature = signEd25519(seed, digest(address, owner));
-  return encodeNetworkField({ transportKey: ed25519KeyOf(seed), signature, address });
+  const signature = ed25519SignerOf(seed)(digest(address, owner));
+  return encodeNetworkField({ transportKey: ed25519KeyOfFast(seed), signature, address });
 }
 
 /** Decodes a network field, and checks that the transport key signed it for its owner. Throws `NetworkFieldError`. */
 export function verifyNetworkField(bytes: Uint8Array, owner: FieldOwner): NetworkField {
   const field = decodeNetworkField(bytes);
-  if (!verifyEd25519(field.transportKey, digest(field.address, owner), field.signature)) {
+  if (!verifyEd25519Fast(field.transportKey, digest(field.address, owner), field.signature)) {
     throw new NetworkFieldError(`transport key ${field.id} did not sign ${field.address} for ${owner.operator}`);
   }
   return field;

@@ -3,7 +3,8 @@ import { z } from "zod";
 
 import { equalBytes } from "../../base/codec/hex.ts";
 import { BlsSecretKeyError, compressedKey, GROUP_ORDER, SECRET_KEY_BYTES, type Bls } from "../../base/crypto/bls.ts";
-import { ED25519_SEED_BYTES, ed25519KeyOf } from "../../base/crypto/ed25519.ts";
+import { ED25519_SEED_BYTES } from "../../base/crypto/ed25519.ts";
+import { ed25519KeyOfFast } from "../../base/crypto/ed25519Fast.ts";
 import type { Hash } from "../../base/crypto/hash.ts";
 import {
   encryptKey,
@@ -137,7 +138,7 @@ async function createVotingKey(options: CreateKeysOptions, first: number): Promi
 
 async function createTransportKey(options: CreateKeysOptions, name: string): Promise<TransportKey> {
   const seed = options.random.bytes(ED25519_SEED_BYTES);
-  const publicKey = ed25519KeyOf(seed);
+  const publicKey = ed25519KeyOfFast(seed);
   const text = await encryptKey(seed, {
     ...encryption(options),
     description: "Crema ed25519 transport key",
@@ -228,7 +229,7 @@ export async function readTransportKey(
 ): Promise<TransportKey> {
   const path = `${directory}/${name}`;
   const { secret: seed, stated } = await readOwnKey(path, password);
-  const publicKey = ed25519KeyOf(seed);
+  const publicKey = ed25519KeyOfFast(seed);
   requireStatedKey(path, stated, publicKey);
   return { seed, publicKey };
 }

@@ -10,5 +10,13 @@ export function readPage(name: "index.html" | "wallet.html"): Page | undefined {
   const file = fileURLToPath(new URL(`../../../page/dist/${name}`, import.meta.url));
   if (!existsSync(file)) return undefined;
   const plain = readFileSync(file);
-  return { plain, gzipped: gzipSync(plain, { level: 9 }), tag: `"${keccakHash(plain)}"` };
+  let gzipped: Buffer | undefined;
+  return {
+    plain,
+    // Compressing would delay the start, and many gateways never serve the page.
+    get gzipped(): Buffer {
+      return (gzipped ??= gzipSync(plain, { level: 9 }));
+    },
+    tag: `"${keccakHash(plain)}"`,
+  };
 }

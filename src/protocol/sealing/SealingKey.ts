@@ -2,8 +2,7 @@ import { ed25519 } from "@noble/curves/ed25519.js";
 import { numberToBytesBE } from "@noble/curves/utils.js";
 
 import type { Bls } from "../../base/crypto/bls.ts";
-import { ed25519KeyOf } from "../../base/crypto/ed25519.ts";
-import { isWeakEd25519Key } from "../../base/crypto/ed25519Fast.ts";
+import { ed25519KeyOfFast, isWeakEd25519Key } from "../../base/crypto/ed25519Fast.ts";
 import { hashBytes, hashFromBytes } from "../../base/crypto/hash.ts";
 import { hashStruct, signingDigest, type StructType } from "../../base/crypto/typedData.ts";
 import { separator, type Domain } from "../Domain.ts";
@@ -40,7 +39,7 @@ export function derive(
   committee: CommitteeId,
 ): SealingKey {
   const secret = Derive.digest("member key", hashBytes(separator(domain)), numberToBytesBE(committee, 8), votingSecret);
-  const key = ed25519KeyOf(secret);
+  const key = ed25519KeyOfFast(secret);
   return { secret, key, signature: bls.sign(votingSecret, digest(committee, key, domain)) };
 }
 

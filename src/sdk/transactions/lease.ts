@@ -1,7 +1,5 @@
-import { ed25519 } from "@noble/curves/ed25519.js";
-
 import { concatBytes } from "../../base/codec/hex.ts";
-import { ed25519SignerOf } from "../../base/crypto/ed25519Fast.ts";
+import { ed25519KeyOfFast, ed25519SignerOf } from "../../base/crypto/ed25519Fast.ts";
 import { keccak256Many, keccakHash, type Hash } from "../../base/crypto/hash.ts";
 import { leafHashes } from "../../base/crypto/merkle.ts";
 import type { Clock } from "../../base/runtime/clock.ts";
@@ -26,7 +24,7 @@ export function leaseWithKey(id: bigint, namespace: NamespaceId, seed: Uint8Arra
 
 /** The public key that `Leases.lease` and `Leases.setSubmitter` need. */
 export function submitterOf(seed: Uint8Array): Uint8Array {
-  return ed25519.getPublicKey(seed);
+  return ed25519KeyOfFast(seed);
 }
 
 /** A retry is idempotent only if it reuses the same signature, so at least this many are kept, and at most twice as many. */
