@@ -41,6 +41,7 @@ export const DEFAULT_LIMITS: Limits = {
 
 /** The overhead charged for each transaction, so that tiny ones cannot exhaust memory. */
 export const ENTRY_BYTES = 512;
+const CHECKSUM_END_BYTES = 256;
 
 interface Entry {
   readonly transaction: HashedTransaction;
@@ -55,7 +56,7 @@ interface Entry {
   readonly crowded: number;
   /** The length of the envelope plus `ENTRY_BYTES`. */
   readonly bytes: number;
-  /** The CRC-32 of the envelope, unless it is short. */
+  /** `checksumOf` the envelope, unless it is short. */
   readonly checksum: number | undefined;
 }
 
@@ -135,7 +136,7 @@ export function add(
   if (refusal !== undefined) return isPromoted ? { code: "known", hash } : refusal;
   if (held !== undefined) remove(pool, held);
   const { nextSequence: sequence, crowded } = pool;
-  const checksum = envelope.length < LOOKED_UP_BYTES_MIN ? undefined : crc32(envelope);
+  const checksum = envelope.length < LOOKED_UP_BYTES_MIN ? undefined : checksumOf(envelope);
   const entry = { transaction, key, source, leasedUntilMs, sequence, receivedAtMs: nowMs, crowded, bytes, checksum };
   pool.nextSequence += 1;
   pool.bytes += bytes;
@@ -241,13 +242,19 @@ export function forgetIncluded(pool: Mempool): void {
 }
 
 /**
- * Looks up a long pending transaction's hash by its envelope, which is much faster than hashing. A forged checksum collision
+ * Looks up a long pending transaction's hash by its envelope, which is much faster than hashing. A checksum collision
  * only forces the caller to hash the envelope.
  */
 export function hashOf(pool: Mempool, envelope: Uint8Array): Hash | undefined {
   if (envelope.length < LOOKED_UP_BYTES_MIN) return undefined;
-  const found = pool.byChecksum.get(crc32(envelope));
+  const found = pool.byChecksum.get(checksumOf(envelope));
   return found !== undefined && Buffer.compare(found.envelope, envelope) === 0 ? found.hash : undefined;
+}
+
+/** Covers the length and both ends, where nonces and signatures are. Reading all bytes would cost half as much as hashing them. */
+function checksumOf(envelope: Uint8Array): number {
+  const head = crc32(envelope.subarray(0, CHECKSUM_END_BYTES), envelope.length);
+  return crc32(envelope.subarray(-CHECKSUM_END_BYTES), head);
 }
 
 /** Whether a transaction is pending, as far as `hashOf` can tell. The same envelope in another namespace does not count. */

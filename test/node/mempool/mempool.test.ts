@@ -193,13 +193,12 @@ describe("hashOf", () => {
     expect(target.byChecksum.size).toBe(0);
   });
 
-  it("is not fooled by a checksum collision", () => {
+  it("is not fooled by an envelope that differs only where the checksum does not look", () => {
     const target = pool();
     const waiting = plain(1, "a", LOOKED_UP_BYTES_MIN);
     add(target, waiting, "x", 0);
-    const [checksum] = target.byChecksum.keys();
-    target.byChecksum.set(checksum ?? 0, plain(1, "b", LOOKED_UP_BYTES_MIN));
-    expect(hashOf(target, waiting.envelope)).toBeUndefined();
+    const other = waiting.envelope.with(LOOKED_UP_BYTES_MIN / 2, 1);
+    expect([hashOf(target, other), hashOf(target, waiting.envelope)]).toEqual([undefined, waiting.hash]);
   });
 });
 
