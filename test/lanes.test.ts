@@ -19,7 +19,8 @@ describe("the runner behind npm test", () => {
 
   async function run(stages: readonly Stage[], signal = new AbortController().signal) {
     const printed: string[] = [];
-    const exitCode = await runStages(stages, { cwd, env: {}, signal, print: (text) => printed.push(text) });
+    const print = (text: string): void => void printed.push(text);
+    const exitCode = await runStages(stages, { cwd, env: {}, signal, print, show: print });
     return { exitCode, printed: printed.join("\n") };
   }
 
@@ -36,6 +37,12 @@ describe("the runner behind npm test", () => {
       expect(printed).toMatch(/--- one\nwhy\n+FAILED +one .*\npassed +two/);
     },
   );
+
+  it("ends with the names of the failed tests, even if their step was shown as it ran", async () => {
+    const failing = step("shown", "console.log(' FAIL  a.test.ts > adds\\nthe reason'); process.exitCode = 1");
+    const { printed } = await run([[[failing], [step("hidden", "console.log('fine')")]]]);
+    expect(printed).toMatch(/the reason\n+--- hidden\nfine\n[^]*the reason\n FAIL {2}a.test.ts > adds\n+FAILED +shown/);
+  });
 
   it("skips what depends on a build that failed", async () => {
     const build = { ...step("build", "process.exit(1)"), isBuild: true };

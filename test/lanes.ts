@@ -16,7 +16,7 @@ export interface Step {
 
 /** Steps that run one after another. */
 export type Lane = readonly Step[];
-/** Lanes that run side by side. The first one has the terminal, and the output of the others follows at the end. */
+/** Lanes that run side by side. The first one is shown as it runs, and the output of the others follows at the end. */
 export type Stage = readonly Lane[];
 
 export interface Surroundings {
@@ -25,13 +25,15 @@ export interface Surroundings {
   /** Interrupts the running steps, and skips the others. */
   readonly signal: AbortSignal;
   readonly print: (text: string) => void;
+  /** Gets the first lane's output as it arrives. Without it, that lane has the terminal. */
+  readonly show?: (text: string) => void;
 }
 
 interface Result {
   readonly step: Step;
   readonly hasPassed: boolean;
   readonly seconds: number;
-  /** Empty if the step had the terminal. */
+  /** Empty if the step had a terminal, or passed while it was shown. */
   readonly output: string;
 }
 
@@ -40,6 +42,10 @@ const EXIT_INTERRUPTED = 130;
 const OUTPUT_CHARACTERS_MAX = 4_000_000;
 /** Enough for a test runner's totals. */
 const LINES_IF_PASSED = 5;
+/** Enough for its list of failures. */
+const LINES_REPEATED = 200;
+/** How Vitest names a failed test, or an error outside the tests. */
+const FAILED_TEST = /^.*( FAIL |This error originated in).*$/gm;
 
 /** Runs the stages in order, prints what became of each step, and returns the exit code. */
 export async function runStages(stages: readonly Stage[], surroundings: Surroundings): Promise<number> {
@@ -50,7 +56,11 @@ export async function runStages(stages: readonly Stage[], surroundings: Surround
     if (results.some(isBrokenBuild)) break;
   }
   if (surroundings.signal.aborted) return EXIT_INTERRUPTED;
-  for (const result of results.filter(({ output }) => output !== "")) surroundings.print(excerptOf(result));
+  // Failures come last, because a CI service may show only the end of a log.
+  const printed = results.filter(({ output }) => output !== "");
+  for (const result of printed.toSorted((a, b) => Number(b.hasPassed) - Number(a.hasPassed))) {
+    surroundings.print(excerptOf(result));
+  }
   const summary = stages.flat(2).map((step) => summaryOf(step, results));
   surroundings.print(`\n${summary.join("\n")}`);
   return results.every(({ hasPassed }) => hasPassed) ? 0 : 1;
@@ -60,18 +70,18 @@ function isBrokenBuild({ step, hasPassed }: Result): boolean {
   return step.isBuild === true && !hasPassed;
 }
 
-async function runLane(lane: Lane, hasTerminal: boolean, surroundings: Surroundings): Promise<readonly Result[]> {
+async function runLane(lane: Lane, isShown: boolean, surroundings: Surroundings): Promise<readonly Result[]> {
   const results: Result[] = [];
   for (const step of lane) {
     if (surroundings.signal.aborted || results.some(isBrokenBuild)) break;
-    results.push(await runStep(step, hasTerminal, surroundings));
+    results.push(await runStep(step, isShown, surroundings));
   }
   return results;
 }
 
-async function runStep(step: Step, hasTerminal: boolean, { cwd, env, signal }: Surroundings): Promise<Result> {
+async function runStep(step: Step, isShown: boolean, { cwd, env, signal, show }: Surroundings): Promise<Result> {
   const startMs = systemClock.monotonicMs();
-  const target = hasTerminal ? "inherit" : "pipe";
+  const target = isShown && show === undefined ? "inherit" : "pipe";
   const child = spawn(process.execPath, step.args, {
     cwd,
     env: { ...env, ...step.env },
@@ -80,17 +90,26 @@ async function runStep(step: Step, hasTerminal: boolean, { cwd, env, signal }: S
   let output = "";
   for (const stream of [child.stdout, child.stderr]) {
     stream?.setEncoding("utf8").on("data", (text: string) => (output = (output + text).slice(-OUTPUT_CHARACTERS_MAX)));
+    if (isShown && show !== undefined) stream?.on("data", show);
   }
   const interrupt = (): void => void child.kill("SIGINT");
   signal.addEventListener("abort", interrupt);
   await once(child, "close");
   signal.removeEventListener("abort", interrupt);
   const seconds = Math.round((systemClock.monotonicMs() - startMs) / 1_000);
-  return { step, hasPassed: child.exitCode === 0, seconds, output: output.trimEnd() };
+  const hasPassed = child.exitCode === 0;
+  const repeated = hasPassed ? "" : lastLines(output, LINES_REPEATED);
+  return { step, hasPassed, seconds, output: isShown ? repeated : output.trimEnd() };
+}
+
+function lastLines(output: string, count: number): string {
+  return output.trimEnd().split("\n").slice(-count).join("\n");
 }
 
 function excerptOf({ step, hasPassed, output }: Result): string {
-  return `\n--- ${step.name}\n${hasPassed ? output.split("\n").slice(-LINES_IF_PASSED).join("\n") : output}`;
+  const text = hasPassed ? lastLines(output, LINES_IF_PASSED) : output;
+  const names = hasPassed ? [] : [...new Set(output.match(FAILED_TEST))];
+  return [`\n--- ${step.name}`, text, ...names].join("\n");
 }
 
 function summaryOf(step: Step, results: readonly Result[]): string {

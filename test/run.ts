@@ -66,5 +66,6 @@ const exitCode = await runStages(plan(), {
   },
   signal: interruption.signal,
   print: (text) => console.log(text),
+  ...(!process.stdout.isTTY && { show: (text: string) => void process.stdout.write(text) }),
 });
 setExitCode(exitCode);
