@@ -36,7 +36,12 @@ const NATIVE = [
 const AVX2 = ["-mavx2", "-mbmi", "-mbmi2"];
 const AVX512 = [...AVX2, "-mavx512vl", "-mprefer-vector-width=256"];
 /** The addon names no C library, so it loads with glibc and with musl. */
-const NATIVE_LINK = ["-shared", "-nostdlib", "-fuse-ld=lld", "-Wl,--gc-sections,--strip-all,--build-id=none,-z,noexecstack,-z,now"];
+const NATIVE_LINK = [
+  "-shared",
+  "-nostdlib",
+  "-fuse-ld=lld",
+  "-Wl,--gc-sections,--strip-all,--build-id=none,-z,noexecstack,-z,now",
+];
 const SOURCES = ["kernels.h", "kernels.c", "kernelsAddon.c"];
 
 /** Ties the binaries to the sources and the flags, so that a test can notice a stale one without a compiler. */

@@ -75,7 +75,7 @@ export function keccak256(...parts: readonly Uint8Array[]): Uint8Array {
   let length = 0;
   for (const part of parts) length += part.length;
   const kernelBytesMax =
-    native === undefined || kernels?.kind === "avx2" ? KERNEL_INPUT_BYTES_MAX : NATIVE_BYTES_MIN - 1;
+    native === undefined || kernels?.kind !== "webassembly" ? KERNEL_INPUT_BYTES_MAX : NATIVE_BYTES_MIN - 1;
   if (kernels !== undefined && length <= kernelBytesMax) return kernels.hashOne(parts);
   return native?.(parts) ?? keccak256Portable(concatBytes(...parts));
 }

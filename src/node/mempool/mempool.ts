@@ -257,10 +257,11 @@ function checksumOf(envelope: Uint8Array): number {
   return crc32(envelope.subarray(-CHECKSUM_END_BYTES), head);
 }
 
-/** Whether a transaction is pending, as far as `hashOf` can tell. The same envelope in another namespace does not count. */
+/** Whether a transaction is pending, as far as its checksum can tell. The same envelope in another namespace does not count. */
 export function has(pool: Mempool, { namespace, envelope }: Transaction): boolean {
-  const hash = envelope.length < LOOKED_UP_BYTES_MIN ? transactionHash({ envelope }) : hashOf(pool, envelope);
-  return hash !== undefined && pool.entries.has(keyOf(namespace, hash));
+  // Under overload, most submissions are new, and are refused without being hashed.
+  if (envelope.length >= LOOKED_UP_BYTES_MIN && !pool.byChecksum.has(checksumOf(envelope))) return false;
+  return pool.entries.has(keyOf(namespace, hashOf(pool, envelope) ?? transactionHash({ envelope })));
 }
 
 /** Whether a transaction is pending, or is remembered as included. */

@@ -9,6 +9,8 @@ import {
   DEFAULT_LIMITS,
   ENTRY_BYTES,
   expire,
+  has,
+  hashed,
   hashOf,
   markIncluded,
   passedOver,
@@ -199,6 +201,16 @@ describe("hashOf", () => {
     add(target, waiting, "x", 0);
     const other = waiting.envelope.with(LOOKED_UP_BYTES_MIN / 2, 1);
     expect([hashOf(target, other), hashOf(target, waiting.envelope)]).toEqual([undefined, waiting.hash]);
+  });
+
+  it("is not needed to find a transaction whose checksum a newer one shares", () => {
+    const target = pool();
+    const alike = [1, 2, 3].map((middle) => {
+      const { namespace, envelope } = plain(1, "a", LOOKED_UP_BYTES_MIN);
+      return hashed({ namespace, envelope: envelope.with(LOOKED_UP_BYTES_MIN / 2, middle) });
+    });
+    for (const transaction of alike.slice(0, 2)) add(target, transaction, "x", 0);
+    expect(alike.map((transaction) => has(target, transaction))).toEqual([true, true, false]);
   });
 });
 
