@@ -33,7 +33,7 @@ interface Result {
   readonly step: Step;
   readonly hasPassed: boolean;
   readonly seconds: number;
-  /** Empty if the step had a terminal, or passed while it was shown. */
+  /** What to print at the end. Empty if the step had a terminal, or passed while it was shown. */
   readonly output: string;
 }
 
@@ -59,7 +59,7 @@ export async function runStages(stages: readonly Stage[], surroundings: Surround
   // Failures come last, because a CI service may show only the end of a log.
   const printed = results.filter(({ output }) => output !== "");
   for (const result of printed.toSorted((a, b) => Number(b.hasPassed) - Number(a.hasPassed))) {
-    surroundings.print(excerptOf(result));
+    surroundings.print(`\n--- ${result.step.name}\n${result.output}`);
   }
   const summary = stages.flat(2).map((step) => summaryOf(step, results));
   surroundings.print(`\n${summary.join("\n")}`);
@@ -98,18 +98,13 @@ async function runStep(step: Step, isShown: boolean, { cwd, env, signal, show }:
   signal.removeEventListener("abort", interrupt);
   const seconds = Math.round((systemClock.monotonicMs() - startMs) / 1_000);
   const hasPassed = child.exitCode === 0;
-  const repeated = hasPassed ? "" : lastLines(output, LINES_REPEATED);
-  return { step, hasPassed, seconds, output: isShown ? repeated : output.trimEnd() };
+  if (hasPassed) return { step, hasPassed, seconds, output: isShown ? "" : lastLines(output, LINES_IF_PASSED) };
+  const text = isShown ? lastLines(output, LINES_REPEATED) : output.trimEnd();
+  return { step, hasPassed, seconds, output: [text, ...new Set(output.match(FAILED_TEST))].join("\n") };
 }
 
 function lastLines(output: string, count: number): string {
   return output.trimEnd().split("\n").slice(-count).join("\n");
-}
-
-function excerptOf({ step, hasPassed, output }: Result): string {
-  const text = hasPassed ? lastLines(output, LINES_IF_PASSED) : output;
-  const names = hasPassed ? [] : [...new Set(output.match(FAILED_TEST))];
-  return [`\n--- ${step.name}`, text, ...names].join("\n");
 }
 
 function summaryOf(step: Step, results: readonly Result[]): string {

@@ -73,11 +73,11 @@ let submitted = 0;
 
 /** Offers a load, and waits until every transaction has an outcome. */
 export async function runLoad(subject: Subject, load: Load, timing: Timing): Promise<LoadReport> {
-  const fromMs = systemClock.monotonicMs() + timing.warmUpSeconds * 1_000;
+  let dueMs = systemClock.monotonicMs();
+  const fromMs = dueMs + timing.warmUpSeconds * 1_000;
   const tally = new Tally(fromMs, fromMs + timing.seconds * 1_000);
   const data = randomBytes(load.transaction);
   const intervalMs = (load.transaction * 1_000) / load.rate;
-  let dueMs = systemClock.monotonicMs();
 
   async function offerUntil(endMs: number): Promise<void> {
     while (dueMs < endMs) {

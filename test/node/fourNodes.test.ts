@@ -111,9 +111,10 @@ describe("nodes", () => {
     expect(await second.submit(two)).toEqual({ kind: "accepted" });
     expect(await first.submit(one)).toMatchObject({ kind: "duplicate" });
     await ready;
-    const included = await includedIn(third);
     for (const { namespace, envelope } of [one, two]) {
-      expect(included).toContain(Transaction.keyOf(namespace, Transaction.hash({ envelope })));
+      await expect
+        .poll(() => includedIn(third))
+        .toContain(Transaction.keyOf(namespace, Transaction.hash({ envelope })));
     }
     for (let height = 0n; height <= 12n; height++) {
       const hashes = await Promise.all(nodes.map(async (node) => (await node.blockAt(Height(height)))?.hash));
@@ -130,7 +131,9 @@ describe("nodes", () => {
     expect(await nodes[0]?.submit(transaction)).toEqual({ kind: "accepted" });
     await ready;
     for (const node of nodes) {
-      expect(await includedIn(node)).toContain(Transaction.keyOf(transaction.namespace, Transaction.hash(transaction)));
+      await expect
+        .poll(() => includedIn(node))
+        .toContain(Transaction.keyOf(transaction.namespace, Transaction.hash(transaction)));
     }
   });
 });

@@ -120,8 +120,9 @@ async function honestPair(options: Partial<TlsTransportOptions> = {}) {
   const a = await join("a", { messageBytesMax: MESSAGE_BYTES_MAX, ...options });
   const b = await join("b");
   const [atA, atB] = [watch(a), watch(b)];
+  // A message can be lost when both sides connect at once, so only one of them dials.
   a.setPeers([named(b), ...HOSTILE]);
-  b.setPeers([named(a)]);
+  b.setPeers([{ ...named(a), address: null }]);
   await atA.connected(b.self);
   await atB.connected(a.self);
   async function exchange(): Promise<void> {

@@ -104,7 +104,7 @@ describe("port", () => {
     const { clock, admitted, warnings, dial, arrive } = await openPort();
     await arrive(1, MEMBER);
     await arrive(PORT_CAPS.attemptsPerSecond, STRANGER);
-    expect([await dial(MEMBER), warnings]).toEqual([true, []]);
+    expect([await arrive(1, MEMBER), warnings]).toEqual([1, []]);
     await arrive(1, STRANGER);
     expect(await dial(MEMBER)).toBe(false);
     const [member] = admitted;

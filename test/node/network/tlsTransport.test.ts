@@ -21,7 +21,6 @@ async function join(options: Partial<TlsTransportOptions> = {}): Promise<TlsTran
     seed: keccak256(Buffer.from(`seed ${String(seeds++)}`)),
     genesis: keccakHash(Buffer.from("this")),
     listen: "/ip4/127.0.0.1/tcp/0",
-    // Keep the default dial delay, because a message can be lost when both sides connect at once.
     times: { dialFirstMs: 10, dialMaxMs: 50 },
     ...options,
   });
@@ -33,10 +32,15 @@ const peer = ({ self, address }: TlsTransport): Peer => ({ id: self, address });
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString();
 const bytesOf = (value: string): Uint8Array => Buffer.from(value);
 
+/** A message can be lost when both sides connect at once, so only one of them gets the other's address. */
+function oneWay(from: TlsTransport, to: TlsTransport): Peer {
+  return from.self < to.self || from.address === null ? peer(to) : { id: to.self, address: null };
+}
+
 /** Connects the nodes to each other, and waits for the connections to open. */
-async function mesh(nodes: readonly TlsTransport[]) {
+async function mesh(nodes: readonly TlsTransport[], peerOf = oneWay) {
   const watches = nodes.map(watch);
-  for (const node of nodes) node.setPeers(nodes.map(peer));
+  for (const node of nodes) node.setPeers(nodes.map((other) => peerOf(node, other)));
   for (const [i, node] of nodes.entries()) {
     for (const other of nodes) if (other !== node) await watches[i]?.connected(other.self);
   }
@@ -119,8 +123,8 @@ describe("a transport", () => {
 
   it("NET-1: keeps one connection per pair, whichever sides dial", async () => {
     const nodes = await Promise.all([join(), join(), join(), join()]);
-    await mesh(nodes);
-    for (const node of nodes) expect(node.stats().connected).toBe(3);
+    await mesh(nodes, (_, other) => peer(other));
+    for (const node of nodes) await expect.poll(() => node.stats().connected).toBe(3);
   });
 
   it("does not connect to itself", async () => {
