@@ -1,5 +1,6 @@
 // Gives Node the functions of kernels.c, with the arguments that they have in WebAssembly. An addon has no sandbox, so every
 // range is checked here. This file is compiled without AVX2, because it must also run on processors that lack it.
+// It also exports the allocator's `trim`, which JavaScript cannot reach otherwise.
 #include <cpuid.h>
 
 #include "kernels.h"
@@ -74,6 +75,14 @@ static Value call_multiply(Env env, Call call) {
   return NULL;
 }
 
+// Only glibc has this function, so the reference is weak.
+__attribute__((weak, visibility("default"))) int malloc_trim(size_t keep);
+
+static Value call_trim(Env env, Call call) {
+  malloc_trim(0);
+  return NULL;
+}
+
 // The processor must have the instructions, and the operating system must save their registers.
 static int supports(unsigned instructions, unsigned registers) {
   unsigned a, b, c, d, saved;
@@ -95,6 +104,7 @@ static int add(Env env, Value exports, const char *name, Value (*function)(Env, 
 __attribute__((visibility("default"))) Value napi_register_module_v1(Env env, Value exports) {
   void *memory, *kept;
   Value buffer;
+  if (malloc_trim && add(env, exports, "trim", call_trim, NULL)) return exports;
   if (!has_avx2() || napi_create_arraybuffer(env, MEMORY_BYTES, &memory, &buffer)) return exports;
   if (napi_create_reference(env, buffer, 1, &kept) || add(env, exports, "hashOne", call_hash_one, memory)) return exports;
   if (add(env, exports, "hashMany", call_hash_many, memory) || add(env, exports, "multiply", call_multiply, memory)) return exports;

@@ -1,10 +1,7 @@
-import { fileURLToPath } from "node:url";
-
 import { equalBytes } from "../codec/hex.ts";
+import { loadAddon } from "../runtime/addon.ts";
 import { keccak256Many } from "./hash.ts";
 import { Kernels, useKernels, type KernelBuild, type KernelFunctions } from "./kernels.ts";
-
-const ADDON = fileURLToPath(new URL("../../../src/base/crypto/kernels-linux-x64.node", import.meta.url));
 
 interface Addon extends KernelFunctions {
   readonly buffer: ArrayBuffer;
@@ -12,15 +9,8 @@ interface Addon extends KernelFunctions {
 }
 
 /** The builds in the addon that this processor can run, fastest first. None on other platforms, or if the file cannot be loaded. */
-export function loadNativeKernels(path = ADDON): readonly Kernels[] {
-  if (process.platform !== "linux" || process.arch !== "x64") return [];
-  const addon = { exports: {} };
-  try {
-    process.dlopen(addon, path);
-  } catch {
-    return [];
-  }
-  const { exports } = addon;
+export function loadNativeKernels(path?: string): readonly Kernels[] {
+  const exports = loadAddon(path);
   if (!isUsable(exports)) return [];
   const build = (kind: KernelBuild["kind"], functions: KernelFunctions): Kernels =>
     new Kernels(functions, { kind, lanes: 4, memory: exports.buffer, reservedBytes: 0 });
@@ -28,7 +18,7 @@ export function loadNativeKernels(path = ADDON): readonly Kernels[] {
   return [...(hashMany === undefined ? [] : [build("avx512", { ...exports, hashMany })]), build("avx2", exports)];
 }
 
-/** The addon exports nothing on a processor that lacks AVX2. */
+/** The addon exports no kernels on a processor that lacks AVX2. */
 function isUsable(exports: object): exports is Addon {
   return "buffer" in exports;
 }

@@ -1,6 +1,7 @@
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
+import { loadAddon } from "../runtime/addon.ts";
 import { setBackgroundTimer } from "../runtime/backgroundTimer.ts";
 
 /** The version of Node that the flag was measured on. Older ones lack it. */
@@ -8,6 +9,8 @@ const NODE_MAJOR = "26";
 /** A full collection stops the thread, so the process asks for one at most this often, and only if it is worth it. */
 export const COLLECT_MS = 30_000;
 export const GROWTH_BYTES_MIN = 24 * 1024 * 1024;
+/** V8 frees dead buffers on another thread, shortly after the collection. */
+export const TRIM_DELAY_MS = 1_000;
 
 /**
  * Payloads live outside the heap, and by default V8 answers every 64 MB of them with a full collection. This makes them count
@@ -21,10 +24,13 @@ export function tuneHeapForPayloads(): void {
 export interface Heap {
   usedBytes(): number;
   collect(): void;
+  /** Returns the allocator's free pages to the operating system. */
+  trim(): void;
 }
 
-function ownHeap(): Heap {
+export function ownHeap(): Heap {
   let collect: unknown;
+  let addon: object | undefined;
   return {
     usedBytes: () => {
       const { used_heap_size: inside, external_memory: outside } = getHeapStatistics();
@@ -39,12 +45,17 @@ function ownHeap(): Heap {
       }
       if (typeof collect === "function") Reflect.apply(collect, undefined, []);
     },
+    trim: () => {
+      addon ??= loadAddon();
+      if ("trim" in addon && typeof addon.trim === "function") Reflect.apply(addon.trim, undefined, []);
+    },
   };
 }
 
 /**
  * Limits the garbage in a node or gateway. The heap's limit is high so that a heavy load causes few collections. Under a steady
- * load, garbage would then pile up for minutes, to several times the live data.
+ * load, garbage would then pile up for minutes, to several times the live data. And glibc keeps freed memory that lies below a live
+ * allocation, so without trimming, a process would stay as large as it was at its worst moment.
  */
 export function collectRegularly(heap = ownHeap()): void {
   let lowestBytes = Infinity;
@@ -54,6 +65,7 @@ export function collectRegularly(heap = ownHeap()): void {
       lowestBytes = Infinity;
     }
     lowestBytes = Math.min(lowestBytes, heap.usedBytes());
+    setBackgroundTimer(TRIM_DELAY_MS, () => heap.trim());
     setBackgroundTimer(COLLECT_MS, look);
   };
   look();
