@@ -6,11 +6,14 @@ import { setBackgroundTimer } from "../runtime/backgroundTimer.ts";
 
 /** The version of Node that the flag was measured on. Older ones lack it. */
 const NODE_MAJOR = "26";
-/** A full collection stops the thread, so the process asks for one at most this often, and only if it is worth it. */
-export const COLLECT_MS = 30_000;
-export const GROWTH_BYTES_MIN = 24 * 1024 * 1024;
-/** V8 frees dead buffers on another thread, shortly after the collection. */
-export const TRIM_DELAY_MS = 1_000;
+const LOOK_MS = 1_000;
+/**
+ * A full collection stops the thread. It is worth that once the growth, multiplied by the time since the last collection, reaches
+ * this: 32 MiB after 32 s, or 128 MiB after 8 s. So four times the load needs only twice the collections.
+ */
+const GROWTH_BYTE_SECONDS = 1_024 * 1024 * 1024;
+/** Memory that was returned is slow to get back, so trimming is rare. */
+const TRIM_SECONDS = 30;
 
 /**
  * Payloads live outside the heap, and by default V8 answers every 64 MB of them with a full collection. This makes them count
@@ -58,15 +61,22 @@ export function ownHeap(): Heap {
  * allocation, so without trimming, a process would stay as large as it was at its worst moment.
  */
 export function collectRegularly(heap = ownHeap()): void {
-  let lowestBytes = Infinity;
+  let [lowestBytes, sinceCollection, sinceTrim] = [heap.usedBytes(), 0, 0];
   const look = (): void => {
-    if (heap.usedBytes() - lowestBytes >= GROWTH_BYTES_MIN) {
-      heap.collect();
-      lowestBytes = Infinity;
+    // V8 frees dead buffers on another thread, so trimming waits for the look after a collection.
+    if (sinceCollection === 0 && sinceTrim >= TRIM_SECONDS) {
+      heap.trim();
+      sinceTrim = 0;
     }
-    lowestBytes = Math.min(lowestBytes, heap.usedBytes());
-    setBackgroundTimer(TRIM_DELAY_MS, () => heap.trim());
-    setBackgroundTimer(COLLECT_MS, look);
+    sinceCollection += LOOK_MS / 1_000;
+    sinceTrim += LOOK_MS / 1_000;
+    const bytes = heap.usedBytes();
+    lowestBytes = Math.min(lowestBytes, bytes);
+    if ((bytes - lowestBytes) * sinceCollection >= GROWTH_BYTE_SECONDS) {
+      heap.collect();
+      [lowestBytes, sinceCollection] = [heap.usedBytes(), 0];
+    }
+    setBackgroundTimer(LOOK_MS, look);
   };
-  look();
+  setBackgroundTimer(LOOK_MS, look);
 }

@@ -2,35 +2,51 @@ import { execFileSync } from "node:child_process";
 
 import { afterEach, expect, it, vi } from "vitest";
 
-import { COLLECT_MS, collectRegularly, GROWTH_BYTES_MIN, TRIM_DELAY_MS } from "../../../src/base/program/heap.ts";
+import { collectRegularly } from "../../../src/base/program/heap.ts";
 
 afterEach(() => void vi.useRealTimers());
 
-it("collects only after enough growth, and measures the next growth from what was left", () => {
+const MIB = 1024 * 1024;
+
+/** Runs a heap that gains `growthAt(second)` bytes of garbage each second, and returns the seconds at which it was collected and trimmed. */
+function run(seconds: number, growthAt: (second: number) => number) {
   vi.useFakeTimers();
-  let [bytes, collections] = [0, 0];
-  const collect = (): void => {
-    collections += 1;
-    bytes -= 10;
-  };
-  collectRegularly({ usedBytes: () => bytes, collect, trim: () => undefined });
-  const counts = [GROWTH_BYTES_MIN - 1, 1, GROWTH_BYTES_MIN - 1, 0, 1].map((growth) => {
-    bytes += growth;
-    vi.advanceTimersByTime(COLLECT_MS);
-    return collections;
+  const live = 100 * MIB;
+  const seen = { collected: [] as number[], trimmed: [] as number[] };
+  let [bytes, second] = [live, 0];
+  collectRegularly({
+    usedBytes: () => bytes,
+    collect: () => {
+      seen.collected.push(second);
+      bytes = live;
+    },
+    trim: () => void seen.trimmed.push(second),
   });
-  expect(counts).toEqual([0, 1, 1, 1, 2]);
+  for (second = 1; second <= seconds; second++) {
+    bytes += growthAt(second);
+    vi.advanceTimersByTime(1_000);
+  }
+  return seen;
+}
+
+it("leaves a heap alone that does not grow", () => {
+  expect(run(600, () => 0)).toEqual({ collected: [], trimmed: [] });
 });
 
-it("trims after every look, because V8 may have collected by itself", () => {
-  vi.useFakeTimers();
-  const trim = vi.fn();
-  collectRegularly({ usedBytes: () => 0, collect: () => undefined, trim });
-  const counts = [TRIM_DELAY_MS - 1, 1, COLLECT_MS - 1, 1].map((ms) => {
-    vi.advanceTimersByTime(ms);
-    return trim.mock.calls.length;
-  });
-  expect(counts).toEqual([0, 1, 1, 2]);
+it.each([
+  [1, [32, 64]],
+  [4, [16, 32, 48, 64]],
+])("collects twice as often under four times the load: %i MiB a second", (rate, expected) => {
+  expect(run(64, () => rate * MIB).collected).toEqual(expected);
+});
+
+it("measures growth from the lowest point, because V8 also collects by itself", () => {
+  const growth: Record<number, number> = { 1: -64 * MIB, 2: 64 * MIB };
+  expect(run(20, (second) => growth[second] ?? 0).collected).toEqual([16]);
+});
+
+it("trims just after a collection, and at most every 30 s", () => {
+  expect(run(70, () => 4 * MIB).trimmed).toEqual([33, 65]);
 });
 
 const hasGlibc = "glibcVersionRuntime" in (process.report.getReport() as { header: object }).header;
