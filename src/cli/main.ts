@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-import { tuneHeapForPayloads } from "../base/program/heap.ts";
+import { tuneHeapOfService } from "../base/program/heap.ts";
 import { findBundledNode, followLauncher, isNodeNewEnough, relaunch } from "../base/program/newerNode.ts";
 import { useCompileCache } from "../base/runtime/compileCache.ts";
 
@@ -10,7 +10,7 @@ const HAVE_OWN_FAILURES = ["dev", "relayer", "deploy"];
 
 followLauncher();
 const name = process.argv[2] ?? "";
-if (NODES.includes(name)) tuneHeapForPayloads();
+if (NODES.includes(name)) tuneHeapOfService();
 useCompileCache();
 const node = isNodeNewEnough() ? process.execPath : findBundledNode();
 if (typeof node === "string" && !isNodeNewEnough()) await relaunch(node);

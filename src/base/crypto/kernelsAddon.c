@@ -1,6 +1,6 @@
 // Gives Node the functions of kernels.c, with the arguments that they have in WebAssembly. An addon has no sandbox, so every
 // range is checked here. This file is compiled without AVX2, because it must also run on processors that lack it.
-// It also exports the allocator's `trim`, which JavaScript cannot reach otherwise.
+// It also exports two controls of the allocator, which JavaScript cannot reach otherwise.
 #include <cpuid.h>
 
 #include "kernels.h"
@@ -83,6 +83,16 @@ static Value call_trim(Env env, Call call) {
   return NULL;
 }
 
+__attribute__((weak, visibility("default"))) int mallopt(int parameter, int value);
+#define M_TRIM_THRESHOLD (-1)
+#define M_MMAP_THRESHOLD (-3)
+
+static Value call_keep_free_pages(Env env, Call call) {
+  mallopt(M_MMAP_THRESHOLD, 16 * 1024 * 1024);
+  mallopt(M_TRIM_THRESHOLD, 128 * 1024 * 1024);
+  return NULL;
+}
+
 // The processor must have the instructions, and the operating system must save their registers.
 static int supports(unsigned instructions, unsigned registers) {
   unsigned a, b, c, d, saved;
@@ -105,6 +115,7 @@ __attribute__((visibility("default"))) Value napi_register_module_v1(Env env, Va
   void *memory, *kept;
   Value buffer;
   if (malloc_trim && add(env, exports, "trim", call_trim, NULL)) return exports;
+  if (malloc_trim && mallopt && add(env, exports, "keepFreePages", call_keep_free_pages, NULL)) return exports;
   if (!has_avx2() || napi_create_arraybuffer(env, MEMORY_BYTES, &memory, &buffer)) return exports;
   if (napi_create_reference(env, buffer, 1, &kept) || add(env, exports, "hashOne", call_hash_one, memory)) return exports;
   if (add(env, exports, "hashMany", call_hash_many, memory) || add(env, exports, "multiply", call_multiply, memory)) return exports;

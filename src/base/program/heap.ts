@@ -1,14 +1,16 @@
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
+import { measureMemory } from "node:vm";
 
 import { loadAddon } from "../runtime/addon.ts";
 import { setBackgroundTimer } from "../runtime/backgroundTimer.ts";
 
-/** The version of Node that the flag was measured on. Older ones lack it. */
-const NODE_MAJOR = "26";
+/** The flags below were measured on this version of Node. Older ones lack some. */
+const HAS_FLAGS = process.versions.node.startsWith("26.");
+/** By then, a service has loaded its code. */
+const LOADED_MS = 10_000;
 const LOOK_MS = 1_000;
 /**
- * A full collection stops the thread. It is worth that once the growth, multiplied by the time since the last collection, reaches
+ * A full collection takes CPU time. It is worth that once the growth, multiplied by the time since the last collection, reaches
  * this: 32 MiB after 32 s, or 128 MiB after 8 s. So four times the load needs only twice the collections.
  */
 const GROWTH_BYTE_SECONDS = 1_024 * 1024 * 1024;
@@ -16,43 +18,63 @@ const GROWTH_BYTE_SECONDS = 1_024 * 1024 * 1024;
 const TRIM_SECONDS = 30;
 
 /**
+ * Call this before loading a node or gateway. Node's own modules come precompiled, but V8 refuses that code unless its flags have
+ * their defaults. The heap has read its initial size by now, so that flag can go, and the other one can wait.
+ */
+export function tuneHeapOfService(): void {
+  if (HAS_FLAGS) setFlagsFromString("--initial-old-space-size=0");
+  setBackgroundTimer(LOADED_MS, tuneHeapForPayloads);
+}
+
+/**
  * Payloads live outside the heap, and by default V8 answers every 64 MB of them with a full collection. This makes them count
- * like objects instead. On the command line, the flag would stop a Node that lacks it. Call this before loading the program.
+ * like objects instead. On the command line, the flag would stop a Node that lacks it.
  */
 export function tuneHeapForPayloads(): void {
-  if (process.versions.node.split(".")[0] !== NODE_MAJOR) return;
-  setFlagsFromString("--external-memory-accounted-in-global-limit");
+  if (HAS_FLAGS) setFlagsFromString("--external-memory-accounted-in-global-limit");
 }
 
 export interface Heap {
   usedBytes(): number;
-  collect(): void;
+  collect(): Promise<void>;
   /** Returns the allocator's free pages to the operating system. */
   trim(): void;
+  /** Stops the allocator from doing so by itself. It would return the memory of each block, and fault it in again for the next. */
+  keepFreePages(): void;
 }
 
 export function ownHeap(): Heap {
-  let collect: unknown;
-  let addon: object | undefined;
+  const addon = loadAddon();
+  const call = (name: string): void => {
+    const exported: unknown = Reflect.get(addon, name);
+    if (typeof exported === "function") Reflect.apply(exported, undefined, []);
+  };
   return {
     usedBytes: () => {
       const { used_heap_size: inside, external_memory: outside } = getHeapStatistics();
       return inside + outside;
     },
-    collect: () => {
-      if (collect === undefined) {
-        setFlagsFromString("--expose-gc");
-        collect = runInNewContext("gc");
-        // With other flags, V8 would reject its cache of compiled code.
-        setFlagsFromString("--no-expose-gc");
-      }
-      if (typeof collect === "function") Reflect.apply(collect, undefined, []);
-    },
-    trim: () => {
-      addon ??= loadAddon();
-      if ("trim" in addon && typeof addon.trim === "function") Reflect.apply(addon.trim, undefined, []);
-    },
+    collect: collectIncrementally,
+    trim: () => call("trim"),
+    keepFreePages: () => call("keepFreePages"),
   };
+}
+
+/**
+ * Measuring the heap is the only way to ask V8 for an incremental collection. `gc()` would stop the thread for all of the marking.
+ * It would also discard the optimized code of every class that has no instance at that moment, such as `Reader` and `Writer`.
+ */
+async function collectIncrementally(): Promise<void> {
+  // Node calls the function experimental, and its warning would end up among the JSON logs.
+  const emitWarning: unknown = Reflect.get(process, "emitWarning");
+  process.emitWarning = () => undefined;
+  let measured: Promise<unknown>;
+  try {
+    measured = measureMemory({ execution: "eager" });
+  } finally {
+    Reflect.set(process, "emitWarning", emitWarning);
+  }
+  await measured;
 }
 
 /**
@@ -62,21 +84,28 @@ export function ownHeap(): Heap {
  */
 export function collectRegularly(heap = ownHeap()): void {
   let [lowestBytes, sinceCollection, sinceTrim] = [heap.usedBytes(), 0, 0];
+  let hasCollected = false;
+  const collected = (): void => {
+    [lowestBytes, hasCollected] = [heap.usedBytes(), true];
+  };
   const look = (): void => {
     // V8 frees dead buffers on another thread, so trimming waits for the look after a collection.
-    if (sinceCollection === 0 && sinceTrim >= TRIM_SECONDS) {
+    if (hasCollected && sinceTrim >= TRIM_SECONDS) {
       heap.trim();
       sinceTrim = 0;
     }
+    hasCollected = false;
     sinceCollection += LOOK_MS / 1_000;
     sinceTrim += LOOK_MS / 1_000;
     const bytes = heap.usedBytes();
     lowestBytes = Math.min(lowestBytes, bytes);
     if ((bytes - lowestBytes) * sinceCollection >= GROWTH_BYTE_SECONDS) {
-      heap.collect();
-      [lowestBytes, sinceCollection] = [heap.usedBytes(), 0];
+      [lowestBytes, sinceCollection] = [bytes, 0];
+      // If the request fails, V8 still collects at its own limit.
+      heap.collect().then(collected, collected);
     }
     setBackgroundTimer(LOOK_MS, look);
   };
+  heap.keepFreePages();
   setBackgroundTimer(LOOK_MS, look);
 }

@@ -1,10 +1,10 @@
 import { Socket } from "node:net";
 
-import { tuneHeapForPayloads } from "../../base/program/heap.ts";
+import { tuneHeapOfService } from "../../base/program/heap.ts";
 import { useCompileCache } from "../../base/runtime/compileCache.ts";
 
 /** Entry point of the process that a node starts for its gateway. Descriptor 3 is the channel to the node. */
-tuneHeapForPayloads();
+tuneHeapOfService();
 useCompileCache();
 const { runGateway } = await import("./run.ts");
 const channel = new Socket({ fd: 3, readable: true, writable: true });
