@@ -3,6 +3,7 @@ import { Writer } from "../base/codec/writer.ts";
 import { HASH_BYTES, hashBytes, hashFromBytes, type Hash } from "../base/crypto/hash.ts";
 import * as Merkle from "../base/crypto/merkle.ts";
 import type { BlockLimits } from "./ClusterConfig.ts";
+import { isOpaque } from "./ethereum/match.ts";
 import * as HandoverIndex from "./HandoverIndex.ts";
 import type * as NamespaceTable from "./NamespaceTable.ts";
 import { NamespaceId } from "./scalars.ts";
@@ -105,6 +106,8 @@ export interface NamespaceContents {
   readonly leaves: Uint8Array;
   /** The total length of the envelopes. */
   readonly bytes: number;
+  /** FIND-4: true if it is known that no envelope contains an Ethereum transaction. */
+  readonly isOpaque?: boolean;
 }
 
 /** Describes a payload without its bytes. This is enough to index its transactions and to prove them. */
@@ -119,7 +122,7 @@ export const LOOKED_UP_BYTES_MIN = 1_024;
 export function contents(payload: Payload, known?: KnownHash): Contents {
   return payload.map(({ namespace, envelopes }) => {
     const bytes = envelopes.reduce((sum, { length }) => sum + length, 0);
-    return { namespace, leaves: leavesOf(envelopes, known), bytes };
+    return { namespace, leaves: leavesOf(envelopes, known), bytes, isOpaque: envelopes.every(isOpaque) };
   });
 }
 

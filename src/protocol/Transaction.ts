@@ -51,6 +51,11 @@ export function usesLease(envelope: Uint8Array): boolean {
   return envelope[0] === LEASED;
 }
 
+/** Where the data of a valid envelope starts. */
+export function dataOffset(envelope: Uint8Array): number {
+  return usesLease(envelope) ? LEASED_OVERHEAD_BYTES : PLAIN_OVERHEAD_BYTES;
+}
+
 /** LEASE-15: fills the place of the signature if the transaction is signed with its batch. No key can make this signature. */
 export const SIGNED_IN_BATCH: Uint8Array = new Uint8Array(SIGNATURE_BYTES).fill(0xff);
 

@@ -1,13 +1,9 @@
 import type { Payload } from "../../protocol/Payload.ts";
 import * as Records from "../../protocol/sealing/Records.ts";
-import { LEASED_OVERHEAD_BYTES, PLAIN_OVERHEAD_BYTES, usesLease } from "../../protocol/Transaction.ts";
+import { dataOffset } from "../../protocol/Transaction.ts";
 
 /** The first byte of every record of sealing. */
 const FIRST_BYTE = 0xff;
-
-function dataOffset(envelope: Uint8Array): number {
-  return usesLease(envelope) ? LEASED_OVERHEAD_BYTES : PLAIN_OVERHEAD_BYTES;
-}
 
 /** The data of a valid envelope, as a view. */
 export function dataOf(envelope: Uint8Array): Uint8Array {

@@ -1,7 +1,7 @@
 import { equalBytes } from "../../base/codec/hex.ts";
 import { hashBytes, keccak256, keccakHash, type Hash } from "../../base/crypto/hash.ts";
 import * as Transaction from "../Transaction.ts";
-import { bodyOf, opPartIn } from "./opBlock.ts";
+import { bodyOf, mayBeOpPart, opPartIn } from "./opBlock.ts";
 import { mayBeTransaction, transactionsOf, type Inflate } from "./opBody.ts";
 import { signedTransactionIn } from "./signedTransaction.ts";
 
@@ -22,6 +22,12 @@ export interface EthereumMatch {
 export function dataOf(envelope: Uint8Array): Uint8Array {
   const opened = Transaction.open(envelope);
   return opened.ok ? opened.data : new Uint8Array(0);
+}
+
+/** FIND-4: whether a few bytes of a valid envelope show that it contains no Ethereum transaction. */
+export function isOpaque(envelope: Uint8Array): boolean {
+  const start = Transaction.dataOffset(envelope);
+  return signedTransactionIn(envelope, start) === undefined && !mayBeOpPart(envelope, start);
 }
 
 /**

@@ -31,14 +31,25 @@ export interface OpPart {
   readonly data: Uint8Array;
 }
 
-/** FIND-3: the part that fills `bytes` from `start`. Other data is ruled out by a few of its bytes. */
-export function opPartIn(bytes: Uint8Array, start = 0): OpPart | undefined {
+/** Where the signatures of an entry end, or undefined if a few of its bytes show that it is no part. */
+function headingEnd(bytes: Uint8Array, start: number): number | undefined {
   const kind = bytes[start];
   if (kind !== BLOCK_KIND && kind !== PART_KIND) return undefined;
   const rest = start + SIGNATURES_AT + 1 + SIGNATURE_BYTES * (bytes[start + SIGNATURES_AT] ?? 0);
   const lengthAt = kind === BLOCK_KIND ? rest : rest + ROUND_BYTES;
+  return lengthAt + 4 < bytes.length && bytes[lengthAt] === 0 ? rest : undefined;
+}
+
+/** False if `opPartIn` would find nothing. This takes the same time for any data. */
+export function mayBeOpPart(bytes: Uint8Array, start: number): boolean {
+  return headingEnd(bytes, start) !== undefined;
+}
+
+/** FIND-3: the part that fills `bytes` from `start`. */
+export function opPartIn(bytes: Uint8Array, start = 0): OpPart | undefined {
   // Throwing is slow, so random data must not get as far as the reader.
-  if (lengthAt + 4 >= bytes.length || bytes[lengthAt] !== 0) return undefined;
+  const rest = headingEnd(bytes, start);
+  if (rest === undefined) return undefined;
   try {
     return decodeAll(bytes.subarray(start), (reader) => readPart(reader, rest - start));
   } catch (error) {

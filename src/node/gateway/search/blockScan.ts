@@ -61,9 +61,7 @@ export async function scanBlock(ports: ScanPorts, height: Height, payload: Paylo
     let index = -1;
     for (const envelope of envelopes) {
       index += 1;
-      const start = Transaction.usesLease(envelope)
-        ? Transaction.LEASED_OVERHEAD_BYTES
-        : Transaction.PLAIN_OVERHEAD_BYTES;
+      const start = Transaction.dataOffset(envelope);
       const signed = signedTransactionIn(envelope, start);
       const part = signed === undefined ? opPartIn(envelope, start) : undefined;
       if (signed !== undefined) add(keccak256(signed), { namespace, height, index });

@@ -21,7 +21,7 @@ export const CATCH_UP_MS = 1_000;
  */
 export class EthereumIndexer {
   readonly #ports: FollowerPorts;
-  readonly #follower: Pick<Follower, "status" | "watch">;
+  readonly #follower: Pick<Follower, "status" | "watch" | "cachedContents">;
   readonly #index: EthereumIndex;
   readonly #control = new AbortController();
   readonly #progress = new Notifier();
@@ -30,7 +30,11 @@ export class EthereumIndexer {
   readonly #forOld: InflateBudget;
   #rollbacks = 0;
 
-  constructor(ports: FollowerPorts, follower: Pick<Follower, "status" | "watch">, index: EthereumIndex) {
+  constructor(
+    ports: FollowerPorts,
+    follower: Pick<Follower, "status" | "watch" | "cachedContents">,
+    index: EthereumIndex,
+  ) {
     this.#ports = ports;
     this.#follower = follower;
     this.#index = index;
@@ -104,12 +108,18 @@ export class EthereumIndexer {
     return first > this.#oldest() ? first - 1 : undefined;
   }
 
+  /** Reading a payload back costs about as much as receiving it did, so one that is known to be opaque stays unread. */
+  #mayHaveEntries(height: Height): boolean {
+    const block = height < this.#oldest() ? undefined : this.#ports.archive.blockAt(height);
+    if (block === undefined || block.header.namespaces === EMPTY_NAMESPACES) return false;
+    return this.#follower.cachedContents(block)?.some(({ isOpaque }) => isOpaque !== true) ?? true;
+  }
+
   async #add(height: Height, pace: Pace): Promise<void> {
     const ports = this.#ports;
     const { places } = this.#index;
     const rollbacks = this.#rollbacks;
-    const isEmpty = height < this.#oldest() || ports.archive.blockAt(height)?.header.namespaces === EMPTY_NAMESPACES;
-    const payload = isEmpty ? undefined : await pace.outside(storedPayload(ports, height));
+    const payload = this.#mayHaveEntries(height) ? await pace.outside(storedPayload(ports, height)) : undefined;
     const entries = await scanBlock(
       {
         pace,

@@ -2,7 +2,7 @@ import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
 
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import type * as z from "zod";
 
 import { concatBytes, toHex } from "../../../../src/base/codec/hex.ts";
@@ -108,6 +108,22 @@ describe("finding a transaction", () => {
     expect(found?.ethereum).toEqual({ hash: signedHash, transaction: signed, block: { ...OP_BLOCK, index: 1 } });
     expect([found!.confirmation, ...found!.parts].map(({ header }) => header.height)).toEqual([6n, 4n, 4n]);
     expect(await client.findTransaction(found!.hash)).toMatchObject({ data: b, parts: [] });
+  });
+
+  it("FIND-4: reads a new payload again only if it may contain an Ethereum transaction", async () => {
+    const node = nodeWith([]);
+    const { gateway, tell } = await serve(node);
+    const read = vi.spyOn(gateway.node.payloads, "read");
+    const opaque = free(new Uint8Array(300).fill(9), 4242n);
+    const reads = [];
+    for (const transactions of [[opaque], [opaque, free(signed)]]) {
+      read.mockClear();
+      node.chain.append(Payload.fromTransactions(transactions));
+      await tell();
+      reads.push(read.mock.calls.length);
+    }
+    // This node sends no contents, so the follower reads each payload once.
+    expect(reads).toEqual([1, 2]);
   });
 
   it("FIND-6: prefers a transaction's own chain to hundreds of earlier copies, and names a few of those", async () => {
