@@ -124,7 +124,7 @@ async function startParts(setup: BringUp, saved: NetworkFile | undefined, ports:
   await fundLessee(l1.client.provider, book);
   const stakers = await createStakers(l1.client.provider, book);
   const parts = { saved, ports, l1, bls, book, stakers, leases, programs: await bundling };
-  const validators = await enrolValidators(setup, parts);
+  const validators = await enrolValidators(setup, parts, page);
   // Once L1 mines at its own pace, funding the relayer would have to wait for a block.
   const network = assemble(layout, parts, validators, await prepareRelayer(setup, parts, validators));
   await startMining(setup, l1);
@@ -135,7 +135,7 @@ async function startParts(setup: BringUp, saved: NetworkFile | undefined, ports:
   await page;
   await ports.release();
   progress.step("starting the validators");
-  await Promise.all(validators.members.map((validator) => validators.start(validator)));
+  await validators.startAll();
   if (setup.isRelayed !== false) network.relayer.start(setup.remoteClients?.());
   return network;
 }
@@ -193,7 +193,7 @@ async function deployAndLease(setup: BringUp, { client, chain }: L1Node): Promis
   return leases;
 }
 
-async function enrolValidators(setup: BringUp, parts: Parts): Promise<ValidatorSet> {
+async function enrolValidators(setup: BringUp, parts: Parts, page: Promise<void>): Promise<ValidatorSet> {
   const { saved, ports, l1, bls, book, stakers, programs } = parts;
   const { options, layout, processes, progress } = setup;
   const validators = new ValidatorSet({
@@ -209,7 +209,19 @@ async function enrolValidators(setup: BringUp, parts: Parts): Promise<ValidatorS
     ports: ports.validators,
     apiPort: options.apiPort,
   });
-  if (saved === undefined) await validators.formFirstCommittee(options.validators);
+  // Registration leaves a core idle, on which the validators can load their code. They then wait for their committee.
+  const startEarly = async (): Promise<void> => {
+    await page;
+    await ports.release();
+    setup.signal.throwIfAborted();
+    await validators.startAll();
+  };
+  const onCreated = (): void => {
+    // `startParts` awaits the same steps, and reports their failure.
+    if (setup.isBundled === true && setup.onPrepared === undefined && options.geth === undefined)
+      startEarly().catch(() => undefined);
+  };
+  if (saved === undefined) await validators.formFirstCommittee(options.validators, onCreated);
   else validators.restore(saved.nodeUrls, l1.client.provider);
   return validators;
 }

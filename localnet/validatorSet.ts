@@ -32,6 +32,7 @@ export class ValidatorSet {
   /** The initial validators, followed by any that joined later. */
   readonly members: LocalValidator[] = [];
   readonly #options: ValidatorSetOptions;
+  #started: Promise<unknown> | undefined;
 
   constructor(options: ValidatorSetOptions) {
     this.#options = options;
@@ -48,10 +49,11 @@ export class ValidatorSet {
   }
 
   /** Creates `count` validators, gives each a stake and a seat, and makes them the first committee. */
-  async formFirstCommittee(count: number): Promise<void> {
+  async formFirstCommittee(count: number, onCreated?: () => void): Promise<void> {
     const { stakers, progress } = this.#options;
     progress.step("registering the validators");
     while (this.members.length < count) this.members.push(await this.prepareNext());
+    onCreated?.();
     const ids: bigint[] = [];
     for (const { operator, registration } of this.members) ids.push(await stakers.register(operator, registration));
     await stakers.delegate(ids);
@@ -68,6 +70,11 @@ export class ValidatorSet {
     const api = apiPort === undefined ? freeApi : apiPort + index;
     const gateways = this.apiUrls;
     return prepareValidator(this.#options, nameOf(index), await stakers.fundedWallet(), { listen, api }, gateways);
+  }
+
+  /** Starts all validators, and waits until their APIs respond. Later calls wait for the same processes. */
+  startAll(): Promise<unknown> {
+    return (this.#started ??= Promise.all(this.members.map((validator) => this.start(validator))));
   }
 
   /** Starts or restarts a validator's process, and waits until its API responds. */

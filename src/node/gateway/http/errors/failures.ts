@@ -1,4 +1,3 @@
-import { STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
 
 import type { FastifyError, FastifyInstance, FastifyReply } from "fastify";
@@ -79,6 +78,8 @@ export function refuseSocket(error: Error, socket: Socket, clock: Clock): void {
     "close",
     clock.setTimer(LINGER_MS, () => socket.destroy()),
   );
+  // An import would read every export of the module, and so load the whole HTTP client at startup.
+  const { STATUS_CODES } = process.getBuiltinModule("node:http");
   socket.end(
     `HTTP/1.1 ${String(status)} ${STATUS_CODES[status] ?? ""}\r\nContent-Type: ${PROBLEM_MEDIA_TYPE}\r\n` +
       `Content-Length: ${String(Buffer.byteLength(body))}\r\nConnection: close\r\n\r\n${body}`,
