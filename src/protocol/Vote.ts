@@ -57,9 +57,9 @@ export function finalize(epoch: Epoch, view: View, block: Hash): Vote {
 }
 
 export function hash(vote: Vote): Hash {
-  const round = { epoch: vote.epoch, viewNumber: vote.view };
-  if (vote.kind === "nullify") return hashStruct(NULLIFY, round);
-  return hashStruct(vote.kind === "notarize" ? NOTARIZE : FINALIZE, { ...round, block: vote.block });
+  const { epoch, view: viewNumber } = vote;
+  if (vote.kind === "nullify") return hashStruct(NULLIFY, { epoch, viewNumber });
+  return hashStruct(vote.kind === "notarize" ? NOTARIZE : FINALIZE, { epoch, viewNumber, block: vote.block });
 }
 
 export function digest(vote: Vote, domain: Domain): Uint8Array {
@@ -100,8 +100,9 @@ export function write(writer: Writer, vote: Vote): void {
 
 export function read(reader: Reader): Vote {
   const kind = reader.oneOf(KINDS);
-  const round = { epoch: Epoch(reader.u64()), view: View(reader.u64()) };
-  return kind === "nullify" ? { kind, ...round } : { kind, ...round, block: hashFromBytes(reader.fixed(32)) };
+  const epoch = Epoch(reader.u64());
+  const view = View(reader.u64());
+  return kind === "nullify" ? { kind, epoch, view } : { kind, epoch, view, block: hashFromBytes(reader.fixed(32)) };
 }
 
 export function writeSigned(writer: Writer, signed: SignedVote): void {

@@ -1,6 +1,7 @@
 import type * as z from "zod";
 
-import { bytes, count, list } from "../base/codec/arguments.ts";
+import { borrowedBytes, bytes, count, list } from "../base/codec/arguments.ts";
+import { slabCopy } from "../base/codec/slab.ts";
 import type { ProblemCode } from "../protocol/api/problemKinds.ts";
 import { Height } from "../protocol/scalars.ts";
 import { RosterChecker } from "../protocol/sealing/rosterChecker.ts";
@@ -42,7 +43,7 @@ export interface Parts extends RulesReader, Submitter {
 }
 
 function dataOf(namespace: unknown, data: unknown): Data {
-  return { namespace: namespaceId(namespace, "namespace"), data: bytes(data, "data") };
+  return { namespace: namespaceId(namespace, "namespace"), data: slabCopy(borrowedBytes(data, "data")) };
 }
 
 function optionsOf(options: unknown = {}): CallOptions {

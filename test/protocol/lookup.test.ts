@@ -29,6 +29,15 @@ describe("keys", () => {
 });
 
 describe("KeyMap", () => {
+  it("keeps its entries while it grows", () => {
+    const keys = Array.from({ length: 1_000 }, (_, at) => ({ first: 8 * (at - 500), second: 0, third: 1 }));
+    const map = new KeyMap<number>();
+    keys.forEach((key, at) => map.set(key, at));
+    for (const key of keys.filter((_, at) => at % 3 === 0)) map.delete(key);
+    expect(keys.map((key) => map.get(key))).toEqual(keys.map((_, at) => (at % 3 === 0 ? undefined : at)));
+    expect(map.size).toBe(666);
+  });
+
   it("behaves like a map, even if keys share some of their words", () => {
     const key = fc.record({ first: fc.nat(1), second: fc.nat(2), third: fc.constantFrom(1, 3) });
     fc.assert(

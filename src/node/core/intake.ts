@@ -1,3 +1,4 @@
+import { unpinned } from "../../base/codec/slab.ts";
 import { sleep } from "../../base/runtime/clock.ts";
 import type { Supervisor } from "../../base/runtime/supervisor.ts";
 import { timeLimit } from "../../base/runtime/timeLimit.ts";
@@ -162,8 +163,10 @@ export class Intake {
 
   /** Like `forwarded`, for transactions that come with their batch's signature. */
   forwardedBatch(from: PeerId, { namespace, envelopes, signed }: Batch.Batch): void {
-    const transactions = envelopes.map((envelope) => ({ namespace, envelope }));
-    this.forwarded(from, transactions, signed && new BatchProof(this.#ports.pool.leases, namespace, signed));
+    // The work queue counts only a slice's own bytes, so a slice must not keep the whole message in memory.
+    const transactions = envelopes.map((envelope) => ({ namespace, envelope: unpinned(envelope) }));
+    const kept = signed && { ...signed, hashes: unpinned(signed.hashes) };
+    this.forwarded(from, transactions, kept && new BatchProof(this.#ports.pool.leases, namespace, kept));
   }
 
   /**

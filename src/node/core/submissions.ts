@@ -11,6 +11,7 @@ import * as Transaction from "../../protocol/Transaction.ts";
 import { RECENT_MS, type BlockBudget } from "../engine/blockBudget.ts";
 import type { Bandwidth } from "../mempool/bandwidth.ts";
 import { BatchProof } from "../mempool/batchProof.ts";
+import { HashedInBatch } from "../mempool/hashedInBatch.ts";
 import type { Claim, ClaimResult, LeaseBook } from "../mempool/leases.ts";
 import * as Mempool from "../mempool/mempool.ts";
 import { recordKind } from "../mempool/sealingRecords.ts";
@@ -113,17 +114,15 @@ export function submitBatch(
   function judge(given: Transaction.Transaction, leaves: Uint8Array, index: number, key: Key): SubmitOutcome {
     const fault = faultOf(ports, given);
     if (fault !== undefined) return fault;
-    const hash = hashAt(leaves, index);
     const isInBatch = Transaction.isSignedInBatch(given.envelope);
     // Anybody can replay signed transactions, which must not cost a check each.
     const isSigned = !isInBatch && Transaction.usesLease(given.envelope);
-    if (isSigned && Mempool.knows(mempool, key)) return { kind: "duplicate", hash };
-    const claimed = leases.claim(given, wallMs, isInBatch ? proof?.leaseOf(hash, leaves, index) : undefined);
+    if (isSigned && Mempool.knows(mempool, key)) return { kind: "duplicate", hash: hashAt(leaves, index) };
+    const claimed = leases.claim(given, wallMs, isInBatch ? proof?.leaseOf(leaves, index) : undefined);
     if (!claimed.ok) return (ending = invalid(claimed));
     const charge = admission.find(given, claimed.claim);
     if (charge === undefined && !Mempool.knows(mempool, key)) return (ending = overloaded());
-    // A view would keep the whole message in memory.
-    const transaction = { namespace, envelope: new Uint8Array(given.envelope), hash, key };
+    const transaction = new HashedInBatch(given, key, leaves, index);
     const refused = admission.add(transaction, claimed.claim, charge);
     if (refused?.kind === "overloaded" || refused?.kind === "not-ready") ending = refused;
     if (refused !== undefined) return refused;
@@ -287,18 +286,15 @@ export function acceptForwarded(
   const [wallMs, nowMs] = [BigInt(clock.wallMs()), clock.monotonicMs()];
   let isNew = false;
   for (const [index, transaction] of wanted.entries()) {
-    const { namespace, envelope } = transaction;
+    const { envelope } = transaction;
     const key = keyAt(keys, index);
     // Under overload, transactions are forwarded again and again. A signature check for each copy would deepen the overload.
-    if (Transaction.usesLease(envelope) && Mempool.isSettled(mempool, key)) continue;
-    const hash = hashAt(leaves, index);
-    const signedInBatch = Transaction.isSignedInBatch(envelope) ? proof?.leaseOf(hash, leaves, index) : undefined;
+    if (Transaction.usesLease(envelope) ? Mempool.isSettled(mempool, key) : Mempool.knows(mempool, key)) continue;
+    const signedInBatch = Transaction.isSignedInBatch(envelope) ? proof?.leaseOf(leaves, index) : undefined;
     // The sender may have seen a lease on L1 that this node does not know yet. The transaction then joins the sender's queue.
     const claimed = leases.claim(transaction, wallMs, signedInBatch);
     const claim = claimed.ok ? claimed.claim : undefined;
-    // A view would keep the whole message in memory.
-    const isView = envelope.length < envelope.buffer.byteLength;
-    const hashed = { namespace, envelope: isView ? new Uint8Array(envelope) : envelope, hash, key };
+    const hashed = new HashedInBatch(transaction, key, leaves, index);
     const queue = claim?.source ?? queueOf(from, transaction);
     if (Mempool.add(mempool, hashed, queue, nowMs, claim?.untilMs) === undefined) isNew = true;
   }

@@ -1,5 +1,6 @@
 import type { Hash } from "../../base/crypto/hash.ts";
 import type { CancelTimer, Clock } from "../../base/runtime/clock.ts";
+import { TransitMap } from "../../base/runtime/transitMap.ts";
 import type { BlockLimits, ClusterConfig } from "../../protocol/ClusterConfig.ts";
 import {
   addShard,
@@ -89,7 +90,7 @@ export interface KeeperPorts {
 /** Gets the payloads of new blocks from shards or from other members, checks them and saves them. */
 export class PayloadKeeper {
   readonly #ports: KeeperPorts;
-  readonly #held = new Map<Hash, Held>();
+  readonly #held = new TransitMap<Hash, Held>();
   readonly #early = new Map<number, { readonly block: Hash; readonly set: ShardSet }[]>();
   readonly #members: Members;
 

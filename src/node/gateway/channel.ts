@@ -3,6 +3,7 @@ import type { Duplex } from "node:stream";
 import { structured } from "../../base/codec/structured.ts";
 import { expectPresent } from "../../base/runtime/assert.ts";
 import { FrameError, readFrames, writeFrame } from "../../base/runtime/frames.ts";
+import { TransitMap } from "../../base/runtime/transitMap.ts";
 import type { SubmitOutcome } from "../../protocol/api/submission.ts";
 import { OFFER_BYTES_MAX } from "../../protocol/api/submissionStream.ts";
 import * as Batch from "../../protocol/Batch.ts";
@@ -52,7 +53,7 @@ interface PendingRequest {
 /** The gateway's end of the channel. */
 export class NodeChannel implements GatewayHost {
   readonly #stream: Duplex;
-  readonly #inFlight = new Map<number, PendingRequest>();
+  readonly #inFlight = new TransitMap<number, PendingRequest>();
   #number = 0;
   #submittedBytes = 0;
   #restoring = 0;

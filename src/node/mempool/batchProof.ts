@@ -1,4 +1,4 @@
-import { HASH_BYTES, unpackHashes, type Hash } from "../../base/crypto/hash.ts";
+import { HASH_BYTES, hashAt, unpackHashes, type Hash } from "../../base/crypto/hash.ts";
 import type { BatchSignature } from "../../protocol/Batch.ts";
 import type { NamespaceId } from "../../protocol/scalars.ts";
 import type { LeaseBook } from "./leases.ts";
@@ -24,8 +24,8 @@ export class BatchProof {
     return this.#isValid === true ? { ...this.#signed, hashes: new Uint8Array(this.#signed.hashes) } : undefined;
   }
 
-  /** The lease whose submitter has signed this transaction, if any. `hash` is also at `index` of the packed hashes `leaves`. */
-  leaseOf(hash: Hash, leaves: Uint8Array, index: number): bigint | undefined {
+  /** The lease whose submitter has signed the transaction, if any, whose hash is at `index` of the packed hashes `leaves`. */
+  leaseOf(leaves: Uint8Array, index: number): bigint | undefined {
     this.#isValid ??= this.#leases.isBatchSigned(this.#namespace, this.#signed);
     if (!this.#isValid) return undefined;
     if (this.#isNext(leaves, HASH_BYTES * index)) {
@@ -33,7 +33,7 @@ export class BatchProof {
       return this.#signed.lease;
     }
     this.#listed ??= new Set(unpackHashes(this.#signed.hashes));
-    return this.#listed.has(hash) ? this.#signed.lease : undefined;
+    return this.#listed.has(hashAt(leaves, index)) ? this.#signed.lease : undefined;
   }
 
   #isNext(leaves: Uint8Array, from: number): boolean {

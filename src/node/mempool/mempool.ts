@@ -2,6 +2,7 @@ import { crc32 } from "node:zlib";
 
 import type { Hash } from "../../base/crypto/hash.ts";
 import { expectPresent } from "../../base/runtime/assert.ts";
+import { TransitMap } from "../../base/runtime/transitMap.ts";
 import * as HandoverIndex from "../../protocol/HandoverIndex.ts";
 import { keyOf, type Key } from "../../protocol/lookup/key.ts";
 import { KeyMap } from "../../protocol/lookup/keyMap.ts";
@@ -62,7 +63,7 @@ interface Entry {
 
 interface Queue {
   /** Keyed by `sequence`, in ascending order. */
-  readonly entries: Map<number, Entry>;
+  readonly entries: TransitMap<number, Entry>;
   bytes: number;
 }
 
@@ -71,7 +72,7 @@ export interface Mempool {
   limits: Limits;
   readonly entries: KeyMap<Entry>;
   /** The newest pending transaction for each checksum. */
-  readonly byChecksum: Map<number, HashedTransaction>;
+  readonly byChecksum: TransitMap<number, HashedTransaction>;
   /** A queue for each node that sends transactions, for this node's own users, and for each lease. */
   readonly queues: Map<string, Queue>;
   readonly included: RecentKeys;
@@ -96,7 +97,7 @@ export function createMempool(limits: Limits = DEFAULT_LIMITS): Mempool {
   return {
     limits,
     entries: new KeyMap(),
-    byChecksum: new Map(),
+    byChecksum: new TransitMap(),
     queues: new Map(),
     included: new RecentKeys(limits.maxIncluded),
     bytes: 0,
@@ -117,23 +118,23 @@ export function add(
   nowMs: number,
   leasedUntilMs = 0n,
 ): Refusal | undefined {
-  const { key, hash, envelope } = transaction;
+  const { key, envelope } = transaction;
   const { limits } = pool;
   const held = pool.entries.get(key);
   // LEASE-17: whoever delivers a transaction first, but without its batch's signature, cannot keep it out of its lease's queue.
   const isPromoted = held?.leasedUntilMs === 0n && leasedUntilMs > 0n;
-  if (held !== undefined && !isPromoted) return { code: "known", hash };
-  if (pool.included.has(key)) return { code: "already-included", hash };
+  if (held !== undefined && !isPromoted) return { code: "known", hash: transaction.hash };
+  if (pool.included.has(key)) return { code: "already-included", hash: transaction.hash };
   if (envelope.length > limits.maxTransactionBytes) {
     return { code: "too-large", given: envelope.length, maximum: limits.maxTransactionBytes };
   }
-  const queue = pool.queues.get(source) ?? { entries: new Map<number, Entry>(), bytes: 0 };
+  const queue = pool.queues.get(source) ?? { entries: new TransitMap<number, Entry>(), bytes: 0 };
   const bytes = envelope.length + ENTRY_BYTES;
   if (queue.bytes + bytes > limits.maxBytes - pool.bytes) {
-    return isPromoted ? { code: "known", hash } : { code: "full", bytes: queue.bytes };
+    return isPromoted ? { code: "known", hash: transaction.hash } : { code: "full", bytes: queue.bytes };
   }
   const refusal = pool.gate?.(transaction, source, leasedUntilMs > 0n);
-  if (refusal !== undefined) return isPromoted ? { code: "known", hash } : refusal;
+  if (refusal !== undefined) return isPromoted ? { code: "known", hash: transaction.hash } : refusal;
   if (held !== undefined) remove(pool, held);
   const { nextSequence: sequence, crowded } = pool;
   const checksum = envelope.length < LOOKED_UP_BYTES_MIN ? undefined : checksumOf(envelope);

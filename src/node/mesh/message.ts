@@ -1,4 +1,5 @@
 import { decodeAll, DecodeError, type DecodeFault, type Reader } from "../../base/codec/reader.ts";
+import { slabCopy } from "../../base/codec/slab.ts";
 import { Writer } from "../../base/codec/writer.ts";
 import { compressedSignature, looksLikePoint, POINT_BYTES } from "../../base/crypto/bls.ts";
 import { HASH_BYTES, hashBytes, hashFromBytes, type Hash } from "../../base/crypto/hash.ts";
@@ -352,5 +353,5 @@ function readShard(reader: Reader, payloadLengthBytes: number): Shard {
 }
 
 function readTransaction(reader: Reader, limits: BlockLimits): Transaction {
-  return { namespace: NamespaceId(reader.u64()), envelope: reader.bytes(limits.transactionBytesMax) };
+  return { namespace: NamespaceId(reader.u64()), envelope: slabCopy(reader.view(limits.transactionBytesMax)) };
 }

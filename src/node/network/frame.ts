@@ -1,4 +1,6 @@
 import { concatBytes } from "../../base/codec/hex.ts";
+import { TransitMap } from "../../base/runtime/transitMap.ts";
+import { SpareBuffers, uncleared } from "./frameMemory.ts";
 import type { Fragment } from "./sendQueue.ts";
 import { PRIORITIES, type DisconnectReason, type Priority, type Versions } from "./transport.ts";
 
@@ -142,6 +144,13 @@ export interface Frame {
   readonly body: Uint8Array;
 }
 
+const fullBodies = new SpareBuffers(FRAME_BODY_BYTES_MAX);
+
+function bodyOf(length: number): Uint8Array {
+  if (length >= FRAGMENT_BYTES) return fullBodies.take(length);
+  return length < UNCLEARED_BYTES_MIN ? new Uint8Array(length) : uncleared(length);
+}
+
 /** Splits a stream of bytes into frames. */
 export class FrameParser {
   readonly #header = Buffer.alloc(FRAME_HEADER_BYTES);
@@ -169,7 +178,7 @@ export class FrameParser {
           if (onFrame({ type: this.#header.readUInt8(4), body })) continue;
           return undefined;
         }
-        this.#body = length < UNCLEARED_BYTES_MIN ? new Uint8Array(length) : uncleared(length);
+        this.#body = bodyOf(length);
         this.#bodyFilled = 0;
       }
       const copied = chunk.copy(this.#body, this.#bodyFilled, at);
@@ -205,7 +214,7 @@ export interface Unfinished {
  * Reassembles fragments into messages. Memory is allocated for bytes as they arrive, never for the announced length.
  */
 export class MessageAssembler {
-  readonly #partials = new Map<Priority, Partial>();
+  readonly #partials = new TransitMap<Priority, Partial>();
 
   unfinished(): Unfinished {
     const partials = [...this.#partials.values()];
@@ -215,9 +224,10 @@ export class MessageAssembler {
     };
   }
 
+  /** Takes over `body`, whose memory may be reused once its message is complete. */
   push(body: Uint8Array, messageBytesMax: number, nowMs = 0): Assembled {
-    const [lane = PRIORITIES.length, first = 2] = body;
-    const priority = PRIORITIES[lane];
+    const priority = PRIORITIES[body[0] ?? PRIORITIES.length];
+    const first = body[1] ?? 2;
     if (priority === undefined || first > 1) return { kind: "malformed" };
     if (first === 0) {
       return this.add({ priority, total: 0, isFirst: false, bytes: body.subarray(2) }, messageBytesMax, nowMs);
@@ -253,11 +263,9 @@ export class MessageAssembler {
 
 function joined({ pieces, length }: Partial): Uint8Array {
   const bytes = uncleared(length);
-  pieces.forEach((piece, index) => bytes.set(piece, index * FRAGMENT_BYTES));
+  pieces.forEach((piece, index) => {
+    bytes.set(piece, index * FRAGMENT_BYTES);
+    fullBodies.giveBack(piece);
+  });
   return bytes;
-}
-
-/** Memory that still has its old contents. The caller must overwrite all of it. */
-function uncleared(length: number): Uint8Array {
-  return new Uint8Array(Buffer.allocUnsafeSlow(length).buffer);
 }

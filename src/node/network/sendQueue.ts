@@ -9,7 +9,7 @@ export interface SendQueueOptions {
 
 /** NET-3: counts the bytes in several queues. A message to all peers is in memory only once, and is counted once. */
 export class QueuedBytes {
-  readonly #queues = new Map<Uint8Array, number>();
+  readonly #queues = new WeakMap<Uint8Array, number>();
   #bytes = 0;
 
   /** The number of bytes after adding `message`. */

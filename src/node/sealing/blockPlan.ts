@@ -47,8 +47,10 @@ export function planBlock(block: NextBlock, input: PlanInput): SealingPlan {
     limits: space.limitsLeft,
     complete: (chosen) => {
       // Only seals need a lookup, which keeps this cheap for a block of thousands of other transactions.
-      const labels = chosen.flatMap(({ namespace, envelope, hash }) =>
-        recordKind(envelope) === "seal" ? (allowed.get(Transaction.keyOf(namespace, hash))?.label ?? []) : [],
+      const labels = chosen.flatMap((each) =>
+        recordKind(each.envelope) === "seal"
+          ? (allowed.get(Transaction.keyOf(each.namespace, each.hash))?.label ?? [])
+          : [],
       );
       const named = [...rosters].flatMap(([namespace, own]) =>
         [...own]

@@ -1,5 +1,7 @@
 import type { View } from "../scalars.ts";
 
+const NEWEST = 3;
+
 /**
  * Records by view, in ascending order. Nearly every step copies them and reads only the newest few, and a `Map` with the vote window's
  * keys would make that most of the step's cost.
@@ -46,7 +48,9 @@ export class ViewRecords<T extends { readonly view: View }> {
   }
 
   #firstFrom(view: View): number {
-    let [low, high] = [0, this.sorted.length];
+    let high = this.sorted.length;
+    // Most lookups are for the newest views, and each older record that a search touches is a cache miss.
+    let low = high > NEWEST && (this.sorted[high - NEWEST - 1]?.view ?? view) < view ? high - NEWEST : 0;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if ((this.sorted[middle]?.view ?? view) < view) low = middle + 1;

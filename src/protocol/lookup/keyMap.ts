@@ -3,13 +3,18 @@ import type { Key } from "./key.ts";
 interface Link<T> {
   readonly key: Key;
   value: T;
-  /** Another key with the same first word. */
+  /** Another key in the same bucket. */
   next: Link<T> | undefined;
 }
 
-/** A map by the value of a `Key`. It cannot be iterated, because its order would depend on the secret. */
+const FIRST_BUCKETS = 16;
+
+/**
+ * A map by the value of a `Key`. It cannot be iterated, because its order would depend on the secret. A key is a hash already, so it
+ * picks its bucket directly. The buckets never shrink, and take at most 16 bytes for each entry of the fullest moment.
+ */
 export class KeyMap<T> {
-  readonly #links = new Map<number, Link<T>>();
+  #buckets = emptyBuckets<T>(FIRST_BUCKETS);
   #size = 0;
 
   get size(): number {
@@ -25,35 +30,59 @@ export class KeyMap<T> {
   }
 
   set(key: Key, value: T): void {
-    const next = this.#links.get(key.first);
-    const known = seek(next, key);
+    const known = this.#find(key);
     if (known !== undefined) known.value = value;
     else {
-      this.#links.set(key.first, { key, value, next });
-      this.#size += 1;
+      if (++this.#size > this.#buckets.length) this.#grow();
+      this.#insert({ key, value, next: undefined });
     }
   }
 
   delete(key: Key): void {
-    const head = this.#links.get(key.first);
-    const link = seek(head, key);
-    if (link === undefined) return;
-    this.#size -= 1;
-    if (link !== head) {
-      for (let before = head; before !== undefined; before = before.next) {
-        if (before.next === link) before.next = link.next;
-      }
-    } else if (link.next === undefined) this.#links.delete(key.first);
-    else this.#links.set(key.first, link.next);
+    const at = this.#bucketOf(key);
+    let before: Link<T> | undefined;
+    for (let link = this.#buckets[at]; link !== undefined; before = link, link = link.next) {
+      if (!isSame(link.key, key)) continue;
+      if (before === undefined) this.#buckets[at] = link.next;
+      else before.next = link.next;
+      this.#size -= 1;
+      return;
+    }
+  }
+
+  #bucketOf({ first }: Key): number {
+    return first & (this.#buckets.length - 1);
   }
 
   #find(key: Key): Link<T> | undefined {
-    return seek(this.#links.get(key.first), key);
+    let link = this.#buckets[this.#bucketOf(key)];
+    while (link !== undefined && !isSame(link.key, key)) link = link.next;
+    return link;
+  }
+
+  #insert(link: Link<T>): void {
+    const at = this.#bucketOf(link.key);
+    link.next = this.#buckets[at];
+    this.#buckets[at] = link;
+  }
+
+  #grow(): void {
+    const before = this.#buckets;
+    this.#buckets = emptyBuckets(2 * before.length);
+    for (let link of before) {
+      while (link !== undefined) {
+        const { next } = link;
+        this.#insert(link);
+        link = next;
+      }
+    }
   }
 }
 
-function seek<T>(head: Link<T> | undefined, { second, third }: Key): Link<T> | undefined {
-  let link = head;
-  while (link !== undefined && (link.key.second !== second || link.key.third !== third)) link = link.next;
-  return link;
+function emptyBuckets<T>(count: number): (Link<T> | undefined)[] {
+  return new Array<Link<T> | undefined>(count).fill(undefined);
+}
+
+function isSame(one: Key, other: Key): boolean {
+  return one.first === other.first && one.second === other.second && one.third === other.third;
 }

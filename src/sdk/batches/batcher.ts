@@ -81,6 +81,7 @@ export class Batcher {
   readonly #proven = new Set<string>();
   /** When the connection was opened, or last confirmed anything. */
   #heardAtMs = 0;
+  #nextId = 0;
   #requests = 0;
   #turn = 0;
   #unansweredBytes = 0;
@@ -120,6 +121,7 @@ export class Batcher {
       if (busy !== undefined) throw busy;
       const startedAtMs = clock.monotonicMs();
       const call: Call = {
+        id: this.#nextId++,
         namespace,
         data,
         options,

@@ -1,3 +1,4 @@
+import { TransitMap } from "../../base/runtime/transitMap.ts";
 import type { NamespaceId } from "../../protocol/scalars.ts";
 import type { CallOptions } from "../deadline.ts";
 import { TimeoutError } from "../errors.ts";
@@ -6,6 +7,8 @@ import type { Sealed } from "./connection.ts";
 
 /** One call of `submit`. Times are on the monotonic clock. */
 export interface Call {
+  /** Unique within one client. */
+  readonly id: number;
   readonly namespace: NamespaceId;
   readonly data: Uint8Array;
   readonly options: CallOptions & { readonly timeoutMs: number };
@@ -26,7 +29,7 @@ export interface Call {
 
 /** The calls that have not settled. They share one listener for each signal, and their owner's timer. */
 export class Calls {
-  readonly #open = new Set<Call>();
+  readonly #open = new TransitMap<number, Call>();
   readonly #signals = new Map<AbortSignal, { readonly calls: Set<Call>; readonly abort: () => void }>();
   /** No call times out before this. */
   #earliestEndMs = Infinity;
@@ -36,11 +39,11 @@ export class Calls {
   }
 
   has(call: Call): boolean {
-    return this.#open.has(call);
+    return this.#open.has(call.id);
   }
 
   add(call: Call): void {
-    this.#open.add(call);
+    this.#open.set(call.id, call);
     this.#earliestEndMs = Math.min(this.#earliestEndMs, call.startedAtMs + call.options.timeoutMs);
     const { signal } = call.options;
     if (signal === undefined) return;
@@ -68,7 +71,7 @@ export class Calls {
   expire(nowMs: number): void {
     if (nowMs < this.#earliestEndMs) return;
     this.#earliestEndMs = Infinity;
-    for (const call of this.#open) {
+    for (const call of this.#open.values()) {
       const { timeoutMs } = call.options;
       const endMs = call.startedAtMs + timeoutMs;
       if (nowMs >= endMs) this.reject(call, new TimeoutError("finality of the submission", timeoutMs));
@@ -77,7 +80,7 @@ export class Calls {
   }
 
   #remove(call: Call): boolean {
-    if (!this.#open.delete(call)) return false;
+    if (!this.#open.delete(call.id)) return false;
     call.requests?.abort();
     const { signal } = call.options;
     const shared = signal && this.#signals.get(signal);

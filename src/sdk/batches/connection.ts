@@ -3,6 +3,7 @@ import * as z from "zod";
 import { HASH_BYTES } from "../../base/crypto/hash.ts";
 import { openMultiproof } from "../../base/crypto/merkleMultiproof.ts";
 import { urlBelow } from "../../base/http/httpAddress.ts";
+import { TransitMap } from "../../base/runtime/transitMap.ts";
 import * as Stream from "../../protocol/api/submissionStream.ts";
 import * as Views from "../../protocol/api/views.ts";
 import type { Batch } from "../../protocol/Batch.ts";
@@ -47,7 +48,7 @@ const UNVERIFIED_MAX = 1_024;
 /** One WebSocket to one endpoint. STREAM-2: it passes on only the confirmations that it has verified. */
 export class Connection<T extends { readonly sealed: Sealed }> {
   /** What has no answer yet, by number and oldest first. */
-  readonly unanswered = new Map<number, T>();
+  readonly unanswered = new TransitMap<number, T>();
   readonly endpoint: string;
   isReady = false;
   readonly #ports: ConnectionPorts<T>;

@@ -7,6 +7,7 @@ import { Quota } from "../../../../base/http/quota.ts";
 import type { Clock } from "../../../../base/runtime/clock.ts";
 import type { Logger } from "../../../../base/runtime/logger.ts";
 import { PerSecond } from "../../../../base/runtime/perSecond.ts";
+import { TransitMap } from "../../../../base/runtime/transitMap.ts";
 import type { GatewayQueries } from "../../../../protocol/api/gatewayQueries.ts";
 import { decodeOffer, encodeReport, SUBMISSIONS_PATH } from "../../../../protocol/api/submissionStream.ts";
 import { asProblem } from "../errors/failures.ts";
@@ -48,7 +49,8 @@ export function addSubmissionStream(app: FastifyInstance, limits: ClientLimits, 
   });
 
   function serve(socket: WebSocket, address: string, into: BatchWaiters): void {
-    const unanswered = new Set<{ stop: () => void }>();
+    const unanswered = new TransitMap<number, { stop: () => void }>();
+    let received = 0;
     const messages = new PerSecond(clock);
     const isOpen = (): boolean => socket.readyState === socket.OPEN;
     const drop = (): void => socket.terminate();
@@ -72,16 +74,17 @@ export function addSubmissionStream(app: FastifyInstance, limits: ClientLimits, 
         refuse(client, numbersOf(offer), FULL);
         return;
       }
+      const id = received++;
       const held = { stop: release };
       const done = (): void => {
-        unanswered.delete(held);
+        unanswered.delete(id);
         release();
       };
       const fail = (error: unknown): void => {
         done();
         refuse(client, numbersOf(offer), asProblem(error, logger));
       };
-      unanswered.add(held);
+      unanswered.set(id, held);
       try {
         limits.takeTurn(address, bytes.length, () => {
           try {
@@ -114,7 +117,7 @@ export function addSubmissionStream(app: FastifyInstance, limits: ClientLimits, 
     });
     socket.on("close", () => {
       cancelSilence();
-      for (const { stop } of [...unanswered]) stop();
+      for (const { stop } of [...unanswered.values()]) stop();
     });
     client.send({ kind: "ready" });
   }
