@@ -24,7 +24,8 @@ export class Pacer {
   proposed(mempool: Mempool, nowMs: number): void {
     const loadMs = mempool.entries.size / TRANSACTIONS_PER_MS + envelopeBytes(mempool) / BYTES_PER_MS;
     const intervalMs = Math.min(BLOCK_INTERVAL_MS_MAX, BLOCK_INTERVAL_MS + Math.floor(loadMs));
-    this.#time.take(intervalMs, nowMs, -BLOCK_INTERVAL_MS_MAX);
+    // Members see different loads. With a larger debt, one of them would do the waiting for all, and blocks would come in bursts.
+    this.#time.take(intervalMs, nowMs, -intervalMs);
   }
 
   /** How long the next block has to wait, unless it is full. */

@@ -144,6 +144,17 @@ describe("Builder", () => {
     expect(built()).toMatchObject([[{ viewNumber: 2n }, [key, expect.anything()]]]);
   });
 
+  it("LOAD-3: waits for one interval, however many other leaders did not wait", async () => {
+    const { build, submit, built, clock, builder } = await setUp();
+    for (let i = 0; i < 20; i++) builder.proposed();
+    submit();
+    build(1n);
+    clock.advance(BLOCK_INTERVAL_MS - 1);
+    expect(built()).toEqual([]);
+    clock.advance(1);
+    expect(built()).toHaveLength(1);
+  });
+
   it("LOAD-3: waits longer under a heavy load, and counts only the envelopes towards a full block", async () => {
     const { build, submit, built, clock, budget, builder } = await setUp();
     for (let i = 0; i < 200; i++) submit(1);
