@@ -115,9 +115,8 @@ export function submitBatch(
     const fault = faultOf(ports, given);
     if (fault !== undefined) return fault;
     const isInBatch = Transaction.isSignedInBatch(given.envelope);
-    // Anybody can replay signed transactions, which must not cost a check each.
-    const isSigned = !isInBatch && Transaction.usesLease(given.envelope);
-    if (isSigned && Mempool.knows(mempool, key)) return { kind: "duplicate", hash: hashAt(leaves, index) };
+    // Anybody can replay transactions, which must not cost a signature check, a copy or a second hash each.
+    if (!isInBatch && Mempool.knows(mempool, key)) return { kind: "duplicate", hash: hashAt(leaves, index) };
     const claimed = leases.claim(given, wallMs, isInBatch ? proof?.leaseOf(leaves, index) : undefined);
     if (!claimed.ok) return (ending = invalid(claimed));
     const charge = admission.find(given, claimed.claim);
