@@ -1,6 +1,6 @@
 /**
- * An array with a buffer of its own costs a `malloc`, and the collector has to track it. For a short array, that takes longer than
- * hashing it, so these share slabs. Never give one to users or put a secret into one, because its `buffer` shows its neighbours.
+ * An array with a buffer of its own costs a `malloc`, and the collector has to track it. Short arrays share slabs to
+ * avoid that. Never give one to users or put a secret into one, because its `buffer` shows its neighbours.
  */
 
 /** The most memory that one short array can keep alive. */

@@ -19,7 +19,7 @@ const TRIM_SECONDS = 30;
 
 /**
  * Call this before loading a node or gateway. Node's own modules come precompiled, but V8 refuses that code unless its flags have
- * their defaults. The heap has read its initial size by now, so that flag can go, and the other one can wait.
+ * their defaults. The heap has read its initial size by now, so that flag is reset. The flag for payloads is set after loading.
  */
 export function tuneHeapOfService(): void {
   if (HAS_FLAGS) setFlagsFromString("--initial-old-space-size=0");
@@ -61,7 +61,7 @@ export function ownHeap(): Heap {
 }
 
 /**
- * Measuring the heap is the only way to ask V8 for an incremental collection. `gc()` would stop the thread for all of the marking.
+ * Measuring the heap makes V8 start an incremental collection. `gc()` would stop the thread for all of the marking.
  * It would also discard the optimized code of every class that has no instance at that moment, such as `Reader` and `Writer`.
  */
 async function collectIncrementally(): Promise<void> {

@@ -1,8 +1,9 @@
 /**
  * A map for values that pass through quickly, in the order of insertion.
  *
- * V8 replaces the table of a `Map` as entries come and go. Until the next full collection, each discarded table keeps the values
- * alive that it had, so nearly all of them are promoted to the old generation. Here, the tables hold only positions in an array.
+ * V8 replaces the table of a `Map` as entries come and go. Until the next full collection, each discarded table keeps its values
+ * alive, which promotes them to the old generation. Here, the tables hold only positions in an array. That array keeps its peak length
+ * until `clear`, so the owner must limit the number of entries.
  */
 export class TransitMap<K extends number | string, V extends object> {
   readonly #positions = new Map<K, number>();

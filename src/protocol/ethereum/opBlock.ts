@@ -31,7 +31,7 @@ export interface OpPart {
   readonly data: Uint8Array;
 }
 
-/** Where the signatures of an entry end, or undefined if a few of its bytes show that it is no part. */
+/** Where the signatures of an entry end, or undefined if a few of its bytes show that it is not a part. */
 function headingEnd(bytes: Uint8Array, start: number): number | undefined {
   const kind = bytes[start];
   if (kind !== BLOCK_KIND && kind !== PART_KIND) return undefined;

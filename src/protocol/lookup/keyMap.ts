@@ -11,7 +11,7 @@ const FIRST_BUCKETS = 16;
 
 /**
  * A map by the value of a `Key`. It cannot be iterated, because its order would depend on the secret. A key is a hash already, so it
- * picks its bucket directly. The buckets never shrink, and take at most 16 bytes for each entry of the fullest moment.
+ * picks its bucket directly. The buckets never shrink, and take at most 16 bytes per entry at the map's peak size.
  */
 export class KeyMap<T> {
   #buckets = emptyBuckets<T>(FIRST_BUCKETS);

@@ -108,7 +108,7 @@ export class EthereumIndexer {
     return first > this.#oldest() ? first - 1 : undefined;
   }
 
-  /** Reading a payload back costs about as much as receiving it did, so one that is known to be opaque stays unread. */
+  /** Spares the disk read for a payload that is known to contain no Ethereum transaction. */
   #mayHaveEntries(height: Height): boolean {
     const block = height < this.#oldest() ? undefined : this.#ports.archive.blockAt(height);
     if (block === undefined || block.header.namespaces === EMPTY_NAMESPACES) return false;
