@@ -207,6 +207,8 @@ export class Intake {
         const isOutcome = given.kind === "submitted" && given.outcome.kind !== "not-ready";
         return isOutcome ? { value: given.outcome } : "useless";
       },
+      // GOSSIP-4: an outcome cannot be verified, so a member that always answers must not become the favourite.
+      first: () => fetcher.sources.map(({ name }) => name),
       signal: limit.signal,
       patienceMs: RETRY_AFTER_MS,
     });

@@ -98,6 +98,28 @@ describe("a node", () => {
     expect(isolated.core.stage()).toBe("running");
   });
 
+  it.each([
+    ["accepts and drops it", { kind: "accepted" }],
+    ["refuses it", { kind: "overloaded", retryAfterMs: 1 }],
+  ])("GOSSIP-4: does not keep sending a transaction to a member that %s", async (_, outcome) => {
+    const censor = sourceOf("censor", ({ kind }) => (kind === "submit" ? { kind: "submitted", outcome } : undefined));
+    let isReady = false;
+    const honest = sourceOf("honest", ({ kind }) => {
+      return kind === "submit" && isReady ? { kind: "submitted", outcome: { kind: "accepted" } } : { kind: "nothing" };
+    });
+    const isolated = await isolatedCore(undefined, { ports: { gateways: [censor, honest] } });
+    const submit = () => isolated.core.submit(Transaction.plain(NamespaceId(7n), Uint8Array.of(1)));
+    await pass(isolated, 30_000);
+    for (let attempt = 0; attempt < 10; attempt++) await submit();
+    isReady = true;
+    const before = honest.asked.length;
+    for (let round = 0; round < 10; round++) {
+      if (outcome.kind !== "accepted") await submit();
+      await pass(isolated, 2_000);
+    }
+    expect(honest.asked.slice(before).map(({ kind }) => kind)).toContain("submit");
+  });
+
   it("GOSSIP-4: does not resend a transaction more often the longer it has been following", async () => {
     const taking = sourceOf("taking", ({ kind }) => {
       return kind === "submit" ? { kind: "submitted", outcome: { kind: "accepted" } } : { kind: "nothing" };
