@@ -1,6 +1,8 @@
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+
 import { useCompileCache } from "../src/base/runtime/compileCache.ts";
 
 useCompileCache();
-const { runProgram } = await import("../src/base/program/runProgram.ts");
-const { createLocalnetCommand, LOCALNET_FAILURES } = await import("./program.ts");
-await runProgram(createLocalnetCommand(), LOCALNET_FAILURES);
+const bundle = (await import("./bundleFolder.ts")).findBundle();
+await import(bundle === undefined ? "./start.ts" : pathToFileURL(join(bundle, "start.mjs")).href);

@@ -121,10 +121,10 @@ async function startParts(setup: BringUp, saved: NetworkFile | undefined, ports:
 
   const leases = isNew ? await deployAndLease(setup, l1) : [];
   const book = readAddressBook(layout.addressBook);
-  await fundLessee(l1.client.provider, book);
   const stakers = await createStakers(l1.client.provider, book);
   const parts = { saved, ports, l1, bls, book, stakers, leases, programs: await bundling };
   const validators = await enrolValidators(setup, parts, page);
+  await fundLessee(l1.client.provider, book);
   // Once L1 mines at its own pace, funding the relayer would have to wait for a block.
   const network = assemble(layout, parts, validators, await prepareRelayer(setup, parts, validators));
   await startMining(setup, l1);
@@ -206,6 +206,7 @@ async function enrolValidators(setup: BringUp, parts: Parts, page: Promise<void>
     programs,
     progress,
     stakers,
+    anvil: options.geth === undefined ? l1.client.provider : undefined,
     ports: ports.validators,
     apiPort: options.apiPort,
   });

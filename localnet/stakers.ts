@@ -11,6 +11,7 @@ import type { RpcProvider } from "../src/l1/rpc/rpcProvider.ts";
 import { writeProfile } from "../src/l1/staking/profile.ts";
 import type { RegistrationFile } from "../src/node/setup/registration.ts";
 import { fixedPause } from "./retries.ts";
+import { oneByOne, type Send } from "./sending.ts";
 
 /** The ether that each account receives, far more than any fork charges it. */
 const ACCOUNT_WEI = parseEther("100");
@@ -32,7 +33,10 @@ export function randomWallet(): Wallet {
 
 /** Accounts and their stake on the local L1. */
 export interface Stakers {
-  /** A fresh account with ether for gas. */
+  /** A fresh account without ether. */
+  newWallet(): Wallet;
+  /** Gives an account ether for gas. */
+  fund(wallet: Wallet): Promise<Wallet>;
   fundedWallet(): Promise<Wallet>;
   /** Registers a validator, pays its bond, and returns its id. */
   register(operator: Wallet, registration: RegistrationFile): Promise<bigint>;
@@ -44,44 +48,62 @@ export interface Stakers {
   newestCommittee(): Promise<bigint>;
 }
 
-export async function createStakers(provider: RpcProvider, book: AddressBook): Promise<Stakers> {
+export async function createStakers(
+  provider: RpcProvider,
+  book: AddressBook,
+  send: Send = oneByOne(),
+): Promise<Stakers> {
   const bank: JsonRpcSigner = await provider.getSigner(0);
   const bankTable = stakeTableAt(book.stakeTable, bank);
   const token = developmentTokenAt(book.token, bank);
+  const bond = await bankTable.BOND();
 
-  async function fundedWallet(): Promise<Wallet> {
-    const wallet = randomWallet().connect(provider);
-    await mined(bank.sendTransaction({ to: wallet.address, value: ACCOUNT_WEI }));
+  const newWallet = (): Wallet => randomWallet().connect(provider);
+  const fundedWallet = (): Promise<Wallet> => fund(newWallet());
+
+  async function fund(wallet: Wallet): Promise<Wallet> {
+    await send(bank, { to: wallet.address, value: ACCOUNT_WEI });
     return wallet;
   }
 
+  /** Gives an account tokens, and lets the stake table take them. */
+  async function endow(wallet: Wallet, amount: bigint): Promise<void> {
+    const minting = await token.mint.populateTransaction(wallet.address, amount);
+    const approval = await token.approve.populateTransaction(book.stakeTable, amount);
+    await Promise.all([send(bank, minting), send(wallet, approval)]);
+  }
+
   return {
+    newWallet,
+    fund,
     fundedWallet,
     register: async (operator, registration) => {
-      const bond = await bankTable.BOND();
-      await mined(token.mint(operator.address, bond));
-      await mined(developmentTokenAt(book.token, operator).approve(book.stakeTable, bond));
+      await endow(operator, bond);
       const { key, possession, network } = registration;
-      const table = stakeTableAt(book.stakeTable, operator);
-      await mined(table.register(key, [...possession], COMMISSION_BASIS_POINTS, network));
+      await send(
+        operator,
+        await bankTable.register.populateTransaction(key, [...possession], COMMISSION_BASIS_POINTS, network),
+      );
       const { id } = await bankTable.keyOf(registration.keyHash);
       const called = NAMES[Number(id) - 1] ?? "";
       const website = called === "" ? "" : `${called.replace(" ", "").toLowerCase()}.example`;
       const profile = writeProfile({ name: called, website });
-      await mined(table.setProfile(id, profile.name, profile.website));
+      await send(operator, await bankTable.setProfile.populateTransaction(id, profile.name, profile.website));
       return id;
     },
     takeSeat: async (operator, id) => {
-      await mined(stakeTableAt(book.stakeTable, operator).takeSeat(id));
+      await send(operator, await bankTable.takeSeat.populateTransaction(id));
     },
     delegate: async (ids) => {
       const delegator = await fundedWallet();
       const amounts = ids.map((_, index) => DELEGATION + DELEGATION_STEP * BigInt(index + 1));
       const total = amounts.reduce((sum, amount) => sum + amount, 0n);
-      await mined(token.mint(delegator.address, total));
-      await mined(developmentTokenAt(book.token, delegator).approve(book.stakeTable, total));
-      const table = stakeTableAt(book.stakeTable, delegator);
-      for (const [index, id] of ids.entries()) await mined(table.delegate(id, amounts[index] ?? 0n, 1n));
+      await endow(delegator, total);
+      await Promise.all(
+        ids.map(async (id, index) =>
+          send(delegator, await bankTable.delegate.populateTransaction(id, amounts[index] ?? 0n, 1n)),
+        ),
+      );
     },
     rotate: () => rotate(bankTable),
     newestCommittee: () => bankTable.committeeCount(),

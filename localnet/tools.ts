@@ -2,6 +2,7 @@ import { spawn } from "node:child_process";
 import { join } from "node:path";
 
 import { isCurrent } from "../deploy/compiled.ts";
+import { outdatedPages } from "../page/built.ts";
 import { IS_PACKAGE, ROOT } from "../src/base/program/installation.ts";
 import { StartError } from "./options.ts";
 import type { Progress } from "./progress.ts";
@@ -43,7 +44,8 @@ export async function runTool(
 
 /** Builds the web page if its sources have changed. The package comes with the page built. */
 export async function buildPage(signal: AbortSignal): Promise<void> {
-  if (!IS_PACKAGE) await runTool("building the page", [join(ROOT, "page", "build.ts")], {}, signal);
+  if (IS_PACKAGE || outdatedPages().length === 0) return;
+  await runTool("building the page", [join(ROOT, "page", "build.ts")], {}, signal);
 }
 
 /** Compiles the contracts if their sources have changed. */

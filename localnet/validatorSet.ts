@@ -1,10 +1,13 @@
-import type { Provider } from "ethers";
+import type { Provider, Wallet } from "ethers";
 
+import type { RpcProvider } from "../src/l1/rpc/rpcProvider.ts";
 import type { Processes } from "./processes.ts";
 import type { Programs } from "./programs.ts";
 import type { Progress } from "./progress.ts";
-import type { Stakers } from "./stakers.ts";
+import { inSharedBlocks } from "./sending.ts";
+import { createStakers, type Stakers } from "./stakers.ts";
 import {
+  apiUrlAt,
   openValidator,
   prepareValidator,
   startValidator,
@@ -21,6 +24,8 @@ export interface ValidatorSetOptions extends ValidatorSetup {
   readonly programs?: Programs;
   readonly progress: Progress;
   readonly stakers: Stakers;
+  /** The provider of L1, unless that is geth. */
+  readonly anvil?: RpcProvider | undefined;
   /** Free ports, `PORTS_PER_VALIDATOR` for each validator that this run may create. */
   readonly ports: readonly number[];
   /** The first validator's API port, if the user has chosen it. */
@@ -50,26 +55,42 @@ export class ValidatorSet {
 
   /** Creates `count` validators, gives each a stake and a seat, and makes them the first committee. */
   async formFirstCommittee(count: number, onCreated?: () => void): Promise<void> {
-    const { stakers, progress } = this.#options;
+    const { stakers, progress, anvil, book } = this.#options;
     progress.step("registering the validators");
-    while (this.members.length < count) this.members.push(await this.prepareNext());
+    const preparing = Array.from({ length: count }, (_, index) => this.#prepare(index, stakers.newWallet()));
+    this.members.push(...(await Promise.all(preparing)));
     onCreated?.();
-    const ids: bigint[] = [];
-    for (const { operator, registration } of this.members) ids.push(await stakers.register(operator, registration));
-    await stakers.delegate(ids);
-    for (const [index, { operator }] of this.members.entries()) await stakers.takeSeat(operator, ids[index] ?? 0n);
+    if (anvil === undefined) await this.#seat(stakers);
+    else await inSharedBlocks(anvil, async (send) => this.#seat(await createStakers(anvil, book, send)));
     await stakers.rotate();
     progress.event("l1", `${count} validators are registered and form committee 1`);
   }
 
+  async #seat(stakers: Stakers): Promise<void> {
+    const { members } = this;
+    await Promise.all(members.map(({ operator }) => stakers.fund(operator)));
+    const ids = await Promise.all(
+      members.map(({ operator, registration }) => stakers.register(operator, registration)),
+    );
+    await stakers.delegate(ids);
+    await Promise.all(members.map(({ operator }, index) => stakers.takeSeat(operator, ids[index] ?? 0n)));
+  }
+
   /** Creates the keys and the account of another validator. The caller adds it to `members`. */
   async prepareNext(): Promise<LocalValidator> {
-    const { ports, apiPort, stakers } = this.#options;
-    const index = this.members.length;
+    return this.#prepare(this.members.length, await this.#options.stakers.fundedWallet());
+  }
+
+  #prepare(index: number, operator: Wallet): Promise<LocalValidator> {
+    const urlOf = (earlier: number): string => this.members[earlier]?.apiUrl ?? apiUrlAt(this.#portsOf(earlier).api);
+    const gateways = Array.from({ length: index }, (_, earlier) => urlOf(earlier));
+    return prepareValidator(this.#options, nameOf(index), operator, this.#portsOf(index), gateways);
+  }
+
+  #portsOf(index: number): { readonly listen: number; readonly api: number } {
+    const { ports, apiPort } = this.#options;
     const [listen = 0, freeApi = 0] = ports.slice((PORTS_PER_VALIDATOR * index) % ports.length);
-    const api = apiPort === undefined ? freeApi : apiPort + index;
-    const gateways = this.apiUrls;
-    return prepareValidator(this.#options, nameOf(index), await stakers.fundedWallet(), { listen, api }, gateways);
+    return { listen, api: apiPort === undefined ? freeApi : apiPort + index };
   }
 
   /** Starts all validators, and waits until their APIs respond. Later calls wait for the same processes. */

@@ -105,8 +105,11 @@ export async function prepareValidator(
   writeFileDurably(configFile, `${JSON.stringify(config, null, 2)}\n`);
   writeFileDurably(join(dataDir, REGISTRATION_FILE), JSON.stringify(registration));
   writeSecret(join(dataDir, OPERATOR_FILE), operator.privateKey);
-  const apiUrl = `http://${HOST}:${String(ports.api)}`;
-  return { name, operator, registration, apiUrl, configFile, process: undefined };
+  return { name, operator, registration, apiUrl: apiUrlAt(ports.api), configFile, process: undefined };
+}
+
+export function apiUrlAt(port: number): string {
+  return `http://${HOST}:${String(port)}`;
 }
 
 /** Loads a validator that an earlier run created. */

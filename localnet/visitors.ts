@@ -1,6 +1,6 @@
 import { join } from "node:path";
 
-import { getBytes, HDNodeWallet, hexlify, parseEther, toBeHex } from "ethers";
+import { getBytes, hexlify, parseEther, toBeHex, Wallet } from "ethers";
 
 import { fromHex, toHex } from "../src/base/codec/hex.ts";
 import { cremaCommand, IS_PACKAGE } from "../src/base/program/installation.ts";
@@ -22,13 +22,12 @@ const REWARD_DIVISOR = 50_000n;
 
 type Network = Pick<LocalNetwork, "book" | "l1" | "stakers">;
 
-/** The mnemonic that anvil derives its accounts from. */
-const MNEMONIC = "test test test test test test test test test test test junk";
-const accountAt = (index: number): HDNodeWallet =>
-  HDNodeWallet.fromPhrase(MNEMONIC, undefined, `m/44'/60'/0'/0/${String(index)}`);
+/** The keys of anvil's first two accounts. Deriving them from its mnemonic would delay every start. */
+const BANK_KEY = "0xac0974bec39a17e36ba4a6b4d238ff944bacb478cbed5efcae784d7bf4f2ff80";
+const VISITOR_KEY = "0x59c6995e998f97a5a0044966f0945389dc9e86dae88c7a8412f4603b6b78690d";
 
 /** The account that the web page offers as its development wallet. */
-export const VISITOR = accountAt(1);
+export const VISITOR = new Wallet(VISITOR_KEY);
 
 /** Writes the key of `VISITOR` to a file, for the commands that need an account. */
 export function saveVisitor({ dataDir }: Layout): Ready["account"] {
@@ -40,7 +39,7 @@ export function saveVisitor({ dataDir }: Layout): Ready["account"] {
 
 /** Returns the getting-started text: funded accounts and commands to copy. */
 export function describeFirstSteps({ layout, l1Url, validators }: LocalNetwork): string {
-  const { privateKey: bankKey, address: bank } = accountAt(0);
+  const { privateKey: bankKey, address: bank } = new Wallet(BANK_KEY);
   const [first, , other] = validators;
   const { keyFile } = saveVisitor(layout);
   const crema = cremaCommand();

@@ -1,37 +1,16 @@
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+import { outdatedPages, OUTPUT, PAGE, type Page } from "./built.ts";
 
 /**
  * Bundles each page into a single file that visitors can save and check against a release by its hash. The verification code
  * comes last, so that browsers can render the page before it has downloaded.
  */
 
-const PAGE = dirname(fileURLToPath(import.meta.url));
-const SOURCES = [PAGE, join(PAGE, "..", "src"), join(PAGE, "..", "contracts", "compiled")];
-const OUTPUT = join(PAGE, "dist");
 /** bls-eth-wasm ships no licence text. This one comes from herumi/mcl, the same author's library that it is built on. */
 const BLS_LICENSE = readFileSync(join(PAGE, "bls-eth-wasm.LICENSE"), "utf8");
-
-interface Page {
-  readonly file: string;
-  readonly entry: string;
-  readonly worker?: string;
-}
-
-const PAGES: readonly Page[] = [
-  { file: "index.html", entry: "main.tsx", worker: "chain/worker.ts" },
-  { file: "wallet.html", entry: "wallet/main.tsx" },
-];
-
-/** The latest modification time of a file, or of any file in a directory. */
-function changedAt(path: string): number {
-  const stat = statSync(path);
-  if (!stat.isDirectory()) return stat.mtimeMs;
-  const parts = readdirSync(path).filter((name) => name !== "dist");
-  return Math.max(0, ...parts.map((name) => changedAt(join(path, name))));
-}
 
 async function bundle(entry: string): Promise<string> {
   // Imported lazily, so that an up-to-date build exits quickly.
@@ -106,9 +85,4 @@ async function buildPage({ file, entry, worker: workerEntry }: Page): Promise<vo
   writeFileSync(join(OUTPUT, file), html);
 }
 
-const sourcesChangedAt = Math.max(...SOURCES.map(changedAt));
-const isCurrent = ({ file }: Page): boolean => {
-  const built = join(OUTPUT, file);
-  return existsSync(built) && statSync(built).mtimeMs > sourcesChangedAt;
-};
-await Promise.all(PAGES.filter((page) => !isCurrent(page)).map(buildPage));
+await Promise.all(outdatedPages().map(buildPage));

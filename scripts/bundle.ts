@@ -4,17 +4,18 @@
  *
  * Unlike the package, this bundle behaves like the checkout: every module keeps the URL of its source.
  */
-import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from "node:fs";
-import { join } from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { pathToFileURL } from "node:url";
 
 import type { Plugin } from "rolldown";
 
-const ROOT = fileURLToPath(new URL("..", import.meta.url));
-const CACHE = join(ROOT, "node_modules", ".cache", "crema");
-const SOURCES = ["src", "relayer", "deploy", "localnet"];
+import { bundleFolder, BUNDLES } from "../localnet/bundleFolder.ts";
+import { ROOT } from "../src/base/program/installation.ts";
+
 const PROGRAMS = {
+  start: "localnet/start.ts",
+  reaper: "localnet/reaper.ts",
   crema: "src/cli/main.ts",
   gateway: "src/node/gateway/main.ts",
   relayer: "relayer/main.ts",
@@ -25,8 +26,9 @@ const EXTERNAL =
   /^(@chainsafe\/blst|classic-level|@electric-sql\/|@bull-board\/|@aws-sdk\/|@valkey\/|pg$|bullmq|ioredis)/;
 /** A network that is still running may need an older bundle to restart a process. */
 const BUNDLES_MAX = 8;
-/** The programs that a node starts, by the path that its source has for them. */
+/** The programs that others start, by the path that the source has for them. */
 const CHILDREN = new Map([
+  ["./reaper.ts", "reaper"],
   ["../gateway/main.ts", "gateway"],
   ["../../base/crypto/knownSignature.ts", "knownSignature"],
 ]);
@@ -34,47 +36,56 @@ const OWN_URL = /(?:new URL\("([^"]*)", )?import\.meta\.url/g;
 
 const asInCheckout: Plugin = {
   name: "as-in-checkout",
-  transform(code, id) {
-    if (id.includes("node_modules", ROOT.length) || !code.includes("import.meta.url")) return null;
-    return code.replace(OWN_URL, (text, path?: string) => {
-      const child = CHILDREN.get(path ?? "");
-      if (child !== undefined) return `new URL("./${child}.mjs", import.meta.url`;
-      return text.replace("import.meta.url", () => JSON.stringify(pathToFileURL(id).href));
-    });
+  transform: {
+    filter: { code: "import.meta.url" },
+    handler(code, id) {
+      if (id.includes("node_modules", ROOT.length)) return null;
+      return code.replace(OWN_URL, (text, path?: string) => {
+        const child = CHILDREN.get(path ?? "");
+        if (child !== undefined) return `new URL("./${child}.mjs", import.meta.url`;
+        return text.replace("import.meta.url", () => JSON.stringify(pathToFileURL(id).href));
+      });
+    },
   },
 };
 
-function fingerprint(): string {
-  const hash = createHash("sha256")
-    .update(ROOT)
-    .update(readFileSync(fileURLToPath(import.meta.url)));
-  const files = SOURCES.flatMap((folder) =>
-    readdirSync(join(ROOT, folder), { recursive: true, encoding: "utf8" }).map((name) => join(folder, name)),
-  );
-  for (const file of ["package-lock.json", ...files.filter((name) => name.endsWith(".ts")).sort()]) {
-    hash.update(`${file}\n`).update(readFileSync(join(ROOT, file)));
-  }
-  return hash.digest("hex").slice(0, 16);
-}
+/** What `crema run` imports on demand. */
+const OF_RUN = /\/(runProgram|loadProgram|commands\/node|runNode)\.ts$/;
 
-async function build(folder: string): Promise<void> {
+/** Each command would split off a file for the code that it shares, and a validator would have to load over a hundred. */
+const withoutOtherCommands: Plugin = {
+  name: "without-other-commands",
+  resolveId(path, importer, { kind }) {
+    if (kind !== "dynamic-import" || importer?.startsWith(join(ROOT, "src", "cli")) !== true) return null;
+    if (!path.startsWith(".") || OF_RUN.test(path)) return null;
+    return { id: pathToFileURL(join(dirname(importer), path)).href, external: true };
+  },
+};
+
+async function buildProgram(name: string, path: string, folder: string): Promise<void> {
   const { rolldown } = await import("rolldown");
-  mkdirSync(CACHE, { recursive: true });
-  const draft = mkdtempSync(join(CACHE, "draft-"));
   const bundle = await rolldown({
-    input: Object.fromEntries(Object.entries(PROGRAMS).map(([name, path]) => [name, join(ROOT, path)])),
+    input: join(ROOT, path),
     platform: "node",
-    external: (id) => EXTERNAL.test(id),
-    plugins: [asInCheckout],
+    external: EXTERNAL,
+    checks: { ineffectiveDynamicImport: false },
+    plugins: name === "crema" ? [asInCheckout, withoutOtherCommands] : [asInCheckout],
   });
-  // Errors and logs show the names of classes.
   await bundle.write({
-    dir: draft,
-    entryFileNames: "[name].mjs",
-    chunkFileNames: "[name]-[hash].mjs",
+    dir: folder,
+    entryFileNames: `${name}.mjs`,
+    chunkFileNames: `${name}-[name]-[hash].mjs`,
+    comments: false,
+    // Errors and logs show the names of classes.
     keepNames: true,
   });
   await bundle.close();
+}
+
+async function build(folder: string): Promise<void> {
+  mkdirSync(BUNDLES, { recursive: true });
+  const draft = mkdtempSync(join(BUNDLES, "draft-"));
+  await Promise.all(Object.entries(PROGRAMS).map(([name, path]) => buildProgram(name, path, draft)));
   try {
     renameSync(draft, folder);
   } catch (error) {
@@ -86,13 +97,13 @@ async function build(folder: string): Promise<void> {
 
 function removeOldest(): void {
   const ageOf = (path: string): number => -(statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0);
-  const folders = readdirSync(CACHE).map((name) => join(CACHE, name));
+  const folders = readdirSync(BUNDLES).map((name) => join(BUNDLES, name));
   for (const old of folders.sort((a, b) => ageOf(a) - ageOf(b)).slice(BUNDLES_MAX)) {
     rmSync(old, { recursive: true, force: true });
   }
 }
 
-const folder = join(CACHE, fingerprint());
+const folder = bundleFolder();
 if (!existsSync(folder)) {
   await build(folder);
   removeOldest();

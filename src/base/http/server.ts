@@ -1,5 +1,6 @@
 import fastify, { type FastifyInstance, type FastifyServerOptions } from "fastify";
 
+import { AssertionError } from "../runtime/assert.ts";
 import { systemClock, type Clock } from "../runtime/clock.ts";
 import { limitConnections, type ConnectionLimits } from "./connections.ts";
 
@@ -35,6 +36,11 @@ export const CONNECTION_LIMITS: Readonly<Record<Exposure, ConnectionLimits>> = {
   local: { connectionsMax: 128, connectionsPerAddressMax: Infinity, proxies: ["loopback"] },
 };
 
+/** Our routes use zod. Fastify would otherwise load its own schema compilers in every process. */
+const withoutSchemas = () => (): never => {
+  throw new AssertionError("a route must not have a JSON schema");
+};
+
 /**
  * Creates a server without routes. It limits connections, headers, bodies, pipelining and the time that a request may take
  * to arrive, and closing it does not wait for clients. Start it with `listen`.
@@ -44,6 +50,7 @@ export function createServer(options: ServerOptions): FastifyInstance {
   const { silenceTimeoutMs = exposure === "public" ? 2 * requestTimeoutMs : 0, clock = systemClock } = options;
   const app: FastifyInstance = fastify({
     ...options.framework,
+    schemaController: { compilersFactory: { buildValidator: withoutSchemas, buildSerializer: withoutSchemas } },
     bodyLimit: bodyBytesMax,
     requestTimeout: requestTimeoutMs,
     connectionTimeout: silenceTimeoutMs,
