@@ -10,7 +10,7 @@ import { NEEDS_OWN_SIGNATURE } from "../../src/protocol/Batch.ts";
 import { verifyInclusion } from "../../src/protocol/lightclient/confirmation.ts";
 import { NamespaceId } from "../../src/protocol/scalars.ts";
 import * as Transaction from "../../src/protocol/Transaction.ts";
-import { IDLE_MS } from "../../src/sdk/batches/batcher.ts";
+import { IDLE_MS, STEADY_MS } from "../../src/sdk/batches/habit.ts";
 import { Connection, type BatchSocket } from "../../src/sdk/batches/connection.ts";
 import {
   leaseWithKey,
@@ -345,4 +345,19 @@ it("STREAM-5: closes the stream right after a single burst, and keeps it a littl
   expect(closed()).toBe(1);
   time.advance(50);
   expect(closed()).toBe(2);
+});
+
+it("STREAM-5: a client that submits steadily moves to the stream, although its calls never overlap", async () => {
+  const batches = vi.spyOn(gateway.node, "submitBatch");
+  const time = manualClock(clock.wallMs());
+  const client = await cluster.client({
+    endpoints,
+    clock: { ...time, setTimer: (ms, callback) => (ms > 0 ? time : systemClock).setTimer(ms, callback) },
+  });
+  for (let ms = 0; ms <= STEADY_MS + IDLE_MS; ms += IDLE_MS / 2) {
+    await Promise.all([client.submit(NAMESPACE, dataOf(ms)), finalize(1)]);
+    time.advance(IDLE_MS / 2);
+  }
+  time.advance(IDLE_MS);
+  expect(batches).toHaveBeenCalledTimes(3);
 });

@@ -12,6 +12,7 @@ import { SubmissionWindow } from "../transactions/window.ts";
 import { FINALITY_PATIENCE_MS } from "../transport/endpoints.ts";
 import { Calls, type Call } from "./calls.ts";
 import { Connection, type BatchSocket, type Sealed } from "./connection.ts";
+import { Habit } from "./habit.ts";
 import { resubmit, submitOverHttp, watch, type HttpParts } from "./overHttp.ts";
 
 /** A batch leaves at once if none has left for this long. Otherwise it waits for company. */
@@ -21,10 +22,6 @@ const LINGER_SHARE = 1 / 10;
 const LINGER_MS_MAX = 50;
 /** How often deadlines and back-offs are looked at. */
 const TICK_MS = 25;
-/** An unused connection is closed after this long, because it would keep a Node process alive. */
-export const IDLE_MS = 200;
-/** It is closed at once unless the one before it was closed as unused less than this long ago, so a single burst delays no exit. */
-const REOPENED_MS = 10_000;
 /** How long an endpoint's stream is left alone after it has failed, and after it could not be opened. */
 const BROKEN_MS = 1_000;
 const ABSENT_MS = 10_000;
@@ -89,8 +86,7 @@ export class Batcher {
   #alone = 0;
   #sentAtMs = -Infinity;
   #busyAtMs = 0;
-  #idleMs = 0;
-  #idledAtMs = -Infinity;
+  readonly #habit = new Habit();
   #isDue = false;
   #cancelTick: CancelTimer | undefined;
 
@@ -106,7 +102,9 @@ export class Batcher {
     alone: () => Promise<Submission>,
   ): Promise<Submission> {
     const { clock, useLease } = this.#parts;
-    const isQuiet = this.#connection === undefined && this.#alone + this.#calls.size === 0;
+    const startedAtMs = clock.monotonicMs();
+    this.#habit.called(startedAtMs);
+    const isQuiet = this.#connection === undefined && this.#alone + this.#calls.size === 0 && !this.#habit.isSteady;
     // Only a stream can repeat an envelope that was signed in its batch.
     const isLone = isQuiet && useLease.hashInBatch(namespace, data) === undefined;
     const hasStream = this.#connection !== undefined || this.#usableEndpoint() !== undefined;
@@ -119,7 +117,6 @@ export class Batcher {
       const lane = this.#laneOf(namespace);
       const busy = lane.queue.length >= QUEUED_MAX ? lane.window.busy() : undefined;
       if (busy !== undefined) throw busy;
-      const startedAtMs = clock.monotonicMs();
       const call: Call = {
         id: this.#nextId++,
         namespace,
@@ -190,7 +187,7 @@ export class Batcher {
     for (let endpoint = this.#usableEndpoint(); endpoint !== undefined; endpoint = this.#usableEndpoint()) {
       try {
         this.#heardAtMs = clock.monotonicMs();
-        this.#idleMs = this.#heardAtMs - this.#idledAtMs < REOPENED_MS ? IDLE_MS : 0;
+        this.#habit.opened(this.#heardAtMs);
         this.#connection = new Connection<Ready>({
           endpoint,
           open,
@@ -423,13 +420,13 @@ export class Batcher {
     this.#calls.expire(nowMs);
     if (this.#isSilent(nowMs)) this.#abandon(this.#connection?.isReady === true ? 0 : undefined);
     if (this.#calls.size > 0) this.#busyAtMs = nowMs;
-    if (this.#calls.size > 0 || (this.#connection !== undefined && nowMs - this.#busyAtMs < this.#idleMs)) {
+    if (this.#calls.size > 0 || (this.#connection !== undefined && nowMs - this.#busyAtMs < this.#habit.idleMs)) {
       this.#cancelTick = clock.setTimer(TICK_MS, () => this.#tick());
       this.#schedule();
       return;
     }
     this.#cancelTick = undefined;
-    if (this.#connection !== undefined) this.#idledAtMs = nowMs;
+    if (this.#connection !== undefined) this.#habit.idled(nowMs);
     for (const call of this.#connection?.close() ?? []) this.#answered(call);
     this.#connection = undefined;
     for (const lane of this.#lanes.values()) lane.queue = [];
