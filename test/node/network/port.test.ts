@@ -114,6 +114,17 @@ describe("port", () => {
     expect(warnings).toEqual([expect.stringMatching(/from outside the committee.*firewall/)]);
   });
 
+  it("NET-8: closes during a slow flood too, but not for a trickle", async () => {
+    const { clock, dial, arrive } = await openPort({ attemptsPerSecond: 20 });
+    for (const count of [...new Array<number>(15).fill(2), 10, 10]) {
+      await arrive(count, STRANGER);
+      clock.advance(1_000);
+    }
+    expect(await arrive(1, MEMBER)).toBe(1);
+    await arrive(5, STRANGER);
+    expect(await dial(MEMBER)).toBe(false);
+  });
+
   it("NET-8: warns once per flood", async () => {
     const { clock, warnings, dial, arrive } = await openPort({ attemptsPerSecond: 0 });
     for (const [quietMs, count] of [
