@@ -1,6 +1,6 @@
 // Gives Node the functions of kernels.c, with the arguments that they have in WebAssembly. An addon has no sandbox, so every
 // range is checked here. This file is compiled without AVX2, because it must also run on processors that lack it.
-// It also exports two controls of the allocator, which JavaScript cannot reach otherwise.
+// It also exports controls of the allocator and the page cache, which JavaScript cannot reach otherwise.
 #include <cpuid.h>
 
 #include "kernels.h"
@@ -93,6 +93,17 @@ static Value call_keep_free_pages(Env env, Call call) {
   return NULL;
 }
 
+__attribute__((weak, visibility("default"))) int posix_fadvise(int descriptor, int64_t start, int64_t length, int advice);
+#define POSIX_FADV_DONTNEED 4
+
+// It is only advice, so a failure does not matter. A length of zero would mean the rest of the file.
+static Value call_drop_from_cache(Env env, Call call) {
+  int64_t a[3] = {0};
+  read_call(env, call, 3, a);
+  if (a[1] >= 0 && a[2] > 0) posix_fadvise(a[0], a[1], a[2], POSIX_FADV_DONTNEED);
+  return NULL;
+}
+
 // The processor must have the instructions, and the operating system must save their registers.
 static int supports(unsigned instructions, unsigned registers) {
   unsigned a, b, c, d, saved;
@@ -116,6 +127,7 @@ __attribute__((visibility("default"))) Value napi_register_module_v1(Env env, Va
   Value buffer;
   if (malloc_trim && add(env, exports, "trim", call_trim, NULL)) return exports;
   if (malloc_trim && mallopt && add(env, exports, "keepFreePages", call_keep_free_pages, NULL)) return exports;
+  if (posix_fadvise && add(env, exports, "dropFromCache", call_drop_from_cache, NULL)) return exports;
   if (!has_avx2() || napi_create_arraybuffer(env, MEMORY_BYTES, &memory, &buffer)) return exports;
   if (napi_create_reference(env, buffer, 1, &kept) || add(env, exports, "hashOne", call_hash_one, memory)) return exports;
   if (add(env, exports, "hashMany", call_hash_many, memory) || add(env, exports, "multiply", call_multiply, memory)) return exports;

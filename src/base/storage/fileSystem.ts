@@ -38,6 +38,8 @@ export interface FileHandle {
   writev?(parts: readonly Uint8Array[], position: number): Promise<void>;
   /** Reads `length` bytes, or fewer at the end of the file. */
   read(position: number, length: number): Promise<Uint8Array>;
+  /** A hint that this durable range will not be read soon. */
+  dropFromCache?(position: number, length: number): void;
   size(): Promise<number>;
   truncate(size: number): Promise<void>;
   /** Makes content and size durable. After a rejection, the state of the file is unknown. */

@@ -5,6 +5,7 @@ import { dirname, resolve } from "node:path";
 import { sleep, systemClock } from "../runtime/clock.ts";
 import { fileSystemError, type FileHandle, type FileSystem, type OpenMode } from "./fileSystem.ts";
 import { lockPath } from "./lock.ts";
+import { dropFromCache } from "./pageCache.ts";
 
 const LOCK_NAME = "lock";
 
@@ -62,6 +63,7 @@ async function openFile(path: string, mode: OpenMode): Promise<FileHandle> {
         }
         return out.subarray(0, read);
       }),
+    dropFromCache: (position, length) => dropFromCache(file.fd, position, length),
     size: () => attempt(path, async () => (await file.stat()).size),
     truncate: async (size) => {
       await attempt(path, () => file.truncate(size));

@@ -13,6 +13,9 @@ import { Epoch, View } from "../../protocol/scalars.ts";
 export const FILE_BYTES = 256 * 1024 * 1024;
 /** The maximum number of bytes written per sync, unless a single payload is larger. */
 const BATCH_BYTES = 32 * 1024 * 1024;
+/** At least this much of a file's end stays in the page cache. Older payloads are rarely read, and their pages can take the next writes. */
+export const CACHED_BYTES = 32 * 1024 * 1024;
+export const DROPPED_BYTES = 4 * 1024 * 1024;
 /** How many bytes a search reads at once. */
 const SEARCH_BYTES = 1024 * 1024;
 /** `uint32 length ‖ uint64 epoch ‖ uint64 view ‖ block hash ‖ crc32 of all before ‖ crc32 of the payload`. */
@@ -197,6 +200,8 @@ class Appender implements PayloadFiles {
       at += HEADER_BYTES + payload.length;
     }
     this.#end = { file, offset: at };
+    const [from, to] = [cachedFrom(offset), cachedFrom(at)];
+    if (to > from) this.#file.dropFromCache?.(from, to - from);
   }
 
   async #createFile(): Promise<FileHandle> {
@@ -235,6 +240,10 @@ class Appender implements PayloadFiles {
     await this.#writing;
     await this.#leaveFile();
   }
+}
+
+function cachedFrom(size: number): number {
+  return Math.max(0, DROPPED_BYTES * Math.floor((size - CACHED_BYTES) / DROPPED_BYTES));
 }
 
 function pathOf(directory: string, file: number): string {

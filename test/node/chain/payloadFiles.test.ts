@@ -1,8 +1,14 @@
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 
 import { keccakHash } from "../../../src/base/crypto/hash.ts";
 import { nodeFileSystem } from "../../../src/base/storage/nodeFileSystem.ts";
-import { openPayloadFiles, type FoundPayload, type PayloadFiles } from "../../../src/node/chain/payloadFiles.ts";
+import {
+  CACHED_BYTES,
+  DROPPED_BYTES,
+  openPayloadFiles,
+  type FoundPayload,
+  type PayloadFiles,
+} from "../../../src/node/chain/payloadFiles.ts";
 import { Epoch, View } from "../../../src/protocol/scalars.ts";
 import { SimulatedDisk } from "../../base/storage/simulatedFileSystem.ts";
 import { memoryPayloads } from "../../support/memoryPayloads.ts";
@@ -37,6 +43,32 @@ describe("payload files", () => {
     );
     await files.close();
     expect(read).toEqual(numbers.map(payloadOf));
+  });
+
+  it("drops older payloads from the page cache, and still reads them", async ({ onTestFinished }) => {
+    const folder = temporaryFolder();
+    onTestFinished(() => folder.remove());
+    const dropped = vi.fn();
+    const open: typeof nodeFileSystem.open = async (path, mode) => {
+      const file = await nodeFileSystem.open(path, mode);
+      return {
+        ...file,
+        dropFromCache: (...range) => {
+          dropped(...range);
+          file.dropFromCache?.(...range);
+        },
+      };
+    };
+    const files = await openPayloadFiles({ ...nodeFileSystem, open }, folder.path);
+    const place = await files.save(ownerOf(1), payloadOf(1));
+    for (let i = 0; i < CACHED_BYTES / DROPPED_BYTES + 2; i++)
+      await files.save(ownerOf(2), new Uint8Array(DROPPED_BYTES));
+    await files.close();
+    expect(dropped.mock.calls).toEqual([
+      [0, DROPPED_BYTES],
+      [DROPPED_BYTES, DROPPED_BYTES],
+    ]);
+    expect(Uint8Array.from((await files.read(ownerOf(1).block, place)) ?? [])).toEqual(payloadOf(1));
   });
 
   it("STORE-5: saved payloads survive any power loss, whatever happens to unsynced data", async () => {
