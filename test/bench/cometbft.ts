@@ -18,6 +18,7 @@ interface Options {
   readonly binary: string;
   readonly loads: readonly Load[];
   readonly search?: boolean;
+  readonly poisson?: boolean;
   readonly set?: Settings;
   readonly seconds: number;
   readonly warmUp: number;
@@ -28,6 +29,7 @@ const options = commandLine("bench cometbft", "measures four tuned CometBFT vali
   .requiredOption("--loads <list>", "rates and transaction sizes, such as 1m:25000,12500:250", list(parseLoad))
   .option("--search", "raise each load until the throughput stops growing, and print the best run")
   .option("--set <section.name=json>", "change a setting in config.toml; may be repeated", setting)
+  .option("--poisson", "submit at random times instead of evenly")
   .option("--seconds <n>", "how long to measure", positive, 12)
   .option("--warm-up <seconds>", "how long to submit before that", positive, 3)
   .parse()
@@ -63,7 +65,7 @@ tuneHeapForPayloads();
 await withProcesses(VALIDATORS, runs * (warmUp + seconds + LOST_MS / 1_000), async (common) => {
   const network = await startComet(resolve(options.binary), options.set ?? {}, common);
   common.progress.step();
-  const timing = { warmUpSeconds: warmUp, seconds, signal: common.signal };
+  const timing = { warmUpSeconds: warmUp, seconds, signal: common.signal, isPoisson: options.poisson };
   for (const load of loads) {
     const report = await (options.search === true ? search : runLoad)(network, load, timing);
     console.log(JSON.stringify({ ...report, version: network.version }));

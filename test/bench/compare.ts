@@ -16,6 +16,8 @@ const LIGHT: Load = { rate: 12_500, transaction: 250 };
 const MEGABYTE: Load = { rate: 1_000_000, transaction: 25_000 };
 const BYTES: Load = { rate: 24_000_000, transaction: 25_000 };
 const TRANSACTIONS: Load = { rate: 2_500_000, transaction: 250 };
+/** `TRANSACTIONS` may be less than Crema can carry, so this load shows its limit. */
+const MORE_TRANSACTIONS: Load = { rate: 5_000_000, transaction: 250 };
 /** The search for CometBFT's best loads starts here. */
 const SEARCH_FROM: readonly Load[] = [
   { rate: 2_500_000, transaction: 25_000 },
@@ -75,8 +77,8 @@ const best = known ?? (await run("cometbft", SEARCH_FROM, searchFlags));
 const crema: (readonly Line[])[] = [];
 const comet: (readonly Line[])[] = [];
 for (let pair = 0; pair < pairs; pair++) {
-  const free = await run("submit", [BYTES, TRANSACTIONS, MEGABYTE, LIGHT], []);
-  crema.push([...free, ...(await run("submit", [TRANSACTIONS], ["--lease"]))]);
+  const free = await run("submit", [BYTES, TRANSACTIONS, MEGABYTE, LIGHT, MORE_TRANSACTIONS], []);
+  crema.push([...free, ...(await run("submit", [TRANSACTIONS, MORE_TRANSACTIONS], ["--lease"]))]);
   // The heavy loads come last, so that a backlog cannot spoil the light ones.
   comet.push(await run("cometbft", [LIGHT, MEGABYTE, ...best], ["--binary", binary]));
 }
@@ -114,6 +116,8 @@ console.log(
     megabyte: row("p50", 2, 1),
     bytes: row("megabytesPerSecond", 0, 2),
     transactions: row("transactionsPerSecond", 1, 3),
-    leasedTransactions: row("transactionsPerSecond", 4, 3),
+    leasedTransactions: row("transactionsPerSecond", 5, 3),
+    moreTransactions: row("transactionsPerSecond", 4, 3),
+    moreLeasedTransactions: row("transactionsPerSecond", 6, 3),
   }),
 );

@@ -10,6 +10,7 @@ import { InvalidArgumentError } from "commander";
 import { percentile } from "../../localnet/chainWatch.ts";
 import { whole } from "../../src/base/program/options.ts";
 import { sleep, systemClock } from "../../src/base/runtime/clock.ts";
+import { systemRandom } from "../../src/base/runtime/random.ts";
 import { startMeter, type Cores } from "./usage.ts";
 
 export interface Load {
@@ -23,6 +24,8 @@ export interface Timing {
   readonly warmUpSeconds: number;
   readonly seconds: number;
   readonly signal: AbortSignal;
+  /** Whether transactions come at random times, as those of independent users do, instead of evenly. */
+  readonly isPoisson?: boolean | undefined;
 }
 
 /** A transaction is `lost` if it is not final in time, and has `failed` after any error but a refusal. */
@@ -78,6 +81,7 @@ export async function runLoad(subject: Subject, load: Load, timing: Timing): Pro
   const tally = new Tally(fromMs, fromMs + timing.seconds * 1_000);
   const data = randomBytes(load.transaction);
   const intervalMs = (load.transaction * 1_000) / load.rate;
+  const gapMs = (): number => intervalMs * (timing.isPoisson === true ? -Math.log(1 - systemRandom.fraction()) : 1);
 
   async function offerUntil(endMs: number): Promise<void> {
     while (dueMs < endMs) {
@@ -86,7 +90,7 @@ export async function runLoad(subject: Subject, load: Load, timing: Timing): Pro
       const skipped = Math.max(0, Math.floor((nowMs - LAG_MS_MAX - dueMs) / intervalMs));
       tally.noteLag(dueMs, nowMs, skipped);
       dueMs += skipped * intervalMs;
-      for (; dueMs <= nowMs && dueMs < endMs && systemClock.monotonicMs() < nowMs + BURST_MS; dueMs += intervalMs) {
+      for (; dueMs <= nowMs && dueMs < endMs && systemClock.monotonicMs() < nowMs + BURST_MS; dueMs += gapMs()) {
         data.writeUIntBE(++submitted, 0, NUMBER_BYTES);
         subject.submit(submitted, data, tally.open(dueMs));
       }

@@ -25,6 +25,7 @@ interface Options extends Load {
   readonly warmUp: number;
   readonly age: number;
   readonly lease?: boolean;
+  readonly poisson?: boolean;
   readonly loads?: readonly Load[];
 }
 
@@ -38,6 +39,7 @@ const values = commandLine("bench submit", "measures the time from a user's subm
       .conflicts(["rate", "transaction"]),
   )
   .option("--lease", "submit with leases, and lift none of the shipped limits")
+  .option("--poisson", "submit at random times instead of evenly")
   .option("--seconds <n>", "how long to measure", positive, 20)
   .option("--warm-up <seconds>", "how long to submit before that", positive, 5)
   .option("--age <seconds>", "how long the network runs under a small load first", whole(0, 3_600), 60)
@@ -56,7 +58,12 @@ async function measure(network: LocalNetwork, { signal }: AbortController): Prom
     if (lost > 0) throw new Error(`${String(lost)} transactions were lost before the measurement began`);
   }
   for (const load of loads) {
-    const report = await runLoad(submitters, load, { warmUpSeconds: warmUp, seconds, signal });
+    const report = await runLoad(submitters, load, {
+      warmUpSeconds: warmUp,
+      seconds,
+      signal,
+      isPoisson: values.poisson,
+    });
     const lost = report.lost + (await submitters.audit());
     console.log(JSON.stringify({ ...report, lost, lease }));
     if (lost > 0) process.exitCode = 1;
