@@ -20,7 +20,7 @@ export const RECENT_MS = 550;
 export const BEST_TIME_MS = 10 * 60 * 1000;
 
 /**
- * LOAD-1: the size limit for this leader's next block. The budget grows by a quarter after a full, fast block. It
+ * LOAD-1: the size limit for this leader's next block. The budget grows by 25 to 100 % after a full, fast block. It
  * shrinks by a fifth after a slow block, and by half after a failed one. Only this node's own blocks affect it, so a
  * bad leader cannot shrink other leaders' blocks.
  */
@@ -88,7 +88,8 @@ export class BlockBudget {
     }
     const isSlow = tookMs > FAST_MS && tookMs > SLOW_FACTOR * this.#best.ms;
     if (isSlow) this.#scale(0.8);
-    else if (wasFull) this.#scale(1.25);
+    // A block that is k times as large takes at most k times as long, so it would still be fast.
+    else if (wasFull) this.#scale(Math.min(2, Math.max(1.25, FAST_MS / tookMs)));
   }
 
   /** Called when one of this node's blocks fails to become final. */

@@ -5,7 +5,7 @@ import type { Context } from "../../protocol/consensus/context.ts";
 import { SELF, type Event, type Timer } from "../../protocol/consensus/input.ts";
 import type { Output, SetTimer } from "../../protocol/consensus/output.ts";
 import type { State } from "../../protocol/consensus/state.ts";
-import { step, stepAll, type Transition } from "../../protocol/consensus/step.ts";
+import { stepAll, type Transition } from "../../protocol/consensus/step.ts";
 import type { Mesh } from "../mesh/mesh.ts";
 import { isPeerId } from "../network/transport.ts";
 import { NEAR_BLOCKS } from "../sync/catchUp.ts";
@@ -158,7 +158,7 @@ export class Driver {
   #transition(event: Event): Transition | undefined {
     const { clock, mesh, context } = this.#ports;
     try {
-      return step(context, this.#state, { ...event, nowMs: clock.monotonicMs() });
+      return stepAll(context, this.#state, [event], clock.monotonicMs());
     } catch (error) {
       if (!("from" in event) || !isPeerId(event.from)) throw error;
       mesh.blame(event.from, error);

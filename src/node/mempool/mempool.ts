@@ -232,9 +232,18 @@ export function envelopeBytes(pool: Mempool): number {
   return pool.bytes - ENTRY_BYTES * pool.entries.size;
 }
 
+/** The total length of those of these transactions that are pending. */
+export function envelopeBytesOf(pool: Mempool, keys: readonly Key[]): number {
+  return keys.reduce((sum, key) => sum + (pool.entries.get(key)?.transaction.envelope.length ?? 0), 0);
+}
+
 /** A source's pending bytes, including `ENTRY_BYTES` per transaction. */
 export function waitingBytes(pool: Mempool, source: string): number {
   return pool.queues.get(source)?.bytes ?? 0;
+}
+
+export function waitingCount(pool: Mempool, source: string): number {
+  return pool.queues.get(source)?.entries.size ?? 0;
 }
 
 /** Called after a rollback, when it is no longer known which transactions are included. */

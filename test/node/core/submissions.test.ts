@@ -2,6 +2,7 @@ import { describe, expect, it } from "vitest";
 
 import {
   LEASE_LATE_MS,
+  LEASE_LATE_TRANSACTIONS_MAX,
   LEASE_PASSED_OVER_MAX,
   LARGE_BYTES,
   PASSED_OVER_MAX,
@@ -130,6 +131,25 @@ describe("a user's transaction", () => {
     clock.advance(LEASE_LATE_MS);
     expect(submit(ports, await leased(1), self)).toMatchObject({ kind: "accepted" });
     Mempool.countCrowded(ports.mempool);
+    expect(submit(ports, await leased(2), self)).toEqual({ kind: "overloaded", retryAfterMs: ROOM_RETRY_MS });
+  });
+
+  it("LOAD-2: is rejected despite a lease while thousands of its transactions are late", async () => {
+    const clock = manualClock();
+    const ports = { ...portsOf(), clock };
+    submit(ports, await leased(0), self);
+    const [queue = ""] = ports.mempool.queues.keys();
+    for (let i = 0; i < LEASE_LATE_TRANSACTIONS_MAX; i++) {
+      Mempool.add(
+        ports.mempool,
+        Mempool.hashed({ ...plain(0), envelope: Uint8Array.of(0, i, i >> 8) }),
+        queue,
+        clock.monotonicMs(),
+      );
+    }
+    clock.advance(RECENT_MS - 1);
+    expect(submit(ports, await leased(1), self)).toMatchObject({ kind: "accepted" });
+    clock.advance(1);
     expect(submit(ports, await leased(2), self)).toEqual({ kind: "overloaded", retryAfterMs: ROOM_RETRY_MS });
   });
 

@@ -18,7 +18,11 @@ describe("BlockBudget", () => {
     budget.finalized(100, false);
     expect(budget.bytes).toBe(FIRST_BYTES);
     budget.finalized(100, true);
-    expect(budget.bytes).toBe(FIRST_BYTES * 1.25);
+    expect(budget.bytes).toBe(FIRST_BYTES * 2);
+    budget.finalized(FAST_MS / 1.5, true);
+    expect(budget.bytes).toBe(FIRST_BYTES * 3);
+    budget.finalized(FAST_MS, true);
+    expect(budget.bytes).toBe(FIRST_BYTES * 3 * 1.25);
     for (let block = 0; block < 20; block++) budget.finalized(100, true);
     expect(budget.bytes).toBe(MAX);
     expect(new BlockBudget(manualClock(), 1_000).bytes).toBe(1_000);

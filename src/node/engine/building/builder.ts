@@ -12,7 +12,7 @@ import * as Payload from "../../../protocol/Payload.ts";
 import type { Height, View } from "../../../protocol/scalars.ts";
 import type * as Transaction from "../../../protocol/Transaction.ts";
 import type { LeaseBook } from "../../mempool/leases.ts";
-import { envelopeBytes, hashed, type HashedTransaction, type Mempool } from "../../mempool/mempool.ts";
+import { envelopeBytes, envelopeBytesOf, hashed, type HashedTransaction, type Mempool } from "../../mempool/mempool.ts";
 import type { OpenedPayload } from "../../mempool/openPayload.ts";
 import type { BlockBudget } from "../blockBudget.ts";
 import type { Driver } from "../driver.ts";
@@ -68,6 +68,8 @@ export class Builder {
   #isEarly = false;
   /** LOAD-5: the height of its parent, while it waits for that to become final. */
   #awaited: Height | undefined;
+  /** How many pending bytes are in its ancestors. They are counted once, and again when a block becomes final. */
+  #takenBytes: number | undefined;
 
   constructor(ports: BuilderPorts) {
     this.#ports = ports;
@@ -102,7 +104,9 @@ export class Builder {
     this.#cancelHold = clock.setTimer(waitMs, () => {
       this.#isEarly = false;
       this.#awaited = undefined;
-      this.wake();
+      const patienceMs = this.#pacer.patienceMs(clock.monotonicMs());
+      if (patienceMs > 0) this.#cancelHold = clock.setTimer(patienceMs, () => this.wake());
+      else this.wake();
     });
   }
 
@@ -113,6 +117,7 @@ export class Builder {
 
   /** Ends the wait for a parent (LOAD-5), and adjusts the budget once a view that this node led is over (LOAD-1). */
   finalized({ headers, certificate }: Finalized): void {
+    this.#takenBytes = undefined;
     if (headers.some(({ height }) => height === this.#awaited)) this.#hold(DELIVERY_MS);
     const own = this.#proposed;
     if (own === undefined || certificate.vote.view < own.view) return;
@@ -131,8 +136,7 @@ export class Builder {
     const { epoch, view, parent } = output;
     const { state } = this.#ports.driver;
     if (state.epoch !== epoch || state.view !== view) return true;
-    const isEarly = this.#isEarly && envelopeBytes(mempool) < FULL_SHARE * budget.bytes;
-    if (isEarly && !isLast) return false;
+    if (this.#isEarly && !isLast && !this.#canFillBlock(parent)) return false;
     const above = this.#ports.knowsAllPayloads() ? blocksAbove(state, payloads, parent) : undefined;
     const excluded = above && new KeyMap<true>();
     for (const { opened } of above ?? []) for (const key of opened.keys) excluded?.set(key, true);
@@ -173,6 +177,18 @@ export class Builder {
     return true;
   }
 
+  /** Transactions stay in the pool until they are final, but those in the ancestors cannot fill another block. */
+  #canFillBlock(parent: Header.Header): boolean {
+    const { mempool, budget, driver, payloads } = this.#ports;
+    const spareBytes = envelopeBytes(mempool) - FULL_SHARE * budget.bytes;
+    if (spareBytes < 0) return false;
+    this.#takenBytes ??= blocksAbove(driver.state, payloads, parent)?.reduce(
+      (sum, { opened }) => sum + envelopeBytesOf(mempool, opened.keys),
+      0,
+    );
+    return spareBytes >= (this.#takenBytes ?? Infinity);
+  }
+
   #index(parent: Header.Header, transactions: readonly HashedTransaction[]): Transaction.Transaction[] | undefined {
     const index = this.#ports.indexer.indexOn(parent, HandoverIndex.listed(Payload.fromTransactions(transactions)));
     return index && [index];
@@ -182,6 +198,7 @@ export class Builder {
     this.#cancelLast?.();
     this.#cancelHold?.();
     this.#awaited = undefined;
+    this.#takenBytes = undefined;
     this.#attempt = undefined;
   }
 }

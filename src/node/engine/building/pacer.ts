@@ -3,10 +3,12 @@ import { envelopeBytes, type Mempool } from "../../mempool/mempool.ts";
 
 /** The mean interval between blocks under a light load. Epochs, retention and swaps count blocks, and rely on it. */
 export const BLOCK_INTERVAL_MS = 50;
-/** The interval under a heavy load, and the longest that a leader waits. */
-export const BLOCK_INTERVAL_MS_MAX = 200;
+/** The interval under a heavy load. */
+export const BLOCK_INTERVAL_MS_MAX = 150;
 /** How much unused time is saved up, so that a few blocks can follow each other at once. */
 export const BURST_MS = 200;
+/** LOAD-6: how far the bucket may fill while a leader waits for one more transaction. */
+export const ARRIVAL_MS = BLOCK_INTERVAL_MS / 2;
 /** LOAD-5: how long a leader waits for its parent to become final, and then for the gateways to tell their users. */
 export const PARENT_MS_MAX = 80;
 export const DELIVERY_MS = 8;
@@ -31,5 +33,13 @@ export class Pacer {
   /** How long the next block has to wait, unless it is full. */
   waitMs(nowMs: number): number {
     return Math.max(0, -this.#time.level(nowMs));
+  }
+
+  /**
+   * LOAD-6: how long the next block may wait for one more transaction. If it left just before one arrived, that one would wait for a
+   * whole interval. The time is not lost, because the bucket keeps it for the block after.
+   */
+  patienceMs(nowMs: number): number {
+    return Math.max(0, ARRIVAL_MS - this.#time.level(nowMs));
   }
 }

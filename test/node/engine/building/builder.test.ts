@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import { BlockBudget, NEARBY_MS } from "../../../../src/node/engine/blockBudget.ts";
 import { Builder } from "../../../../src/node/engine/building/builder.ts";
 import {
+  ARRIVAL_MS,
   BLOCK_INTERVAL_MS,
   BLOCK_INTERVAL_MS_MAX,
   BURST_MS,
@@ -134,7 +135,7 @@ describe("Builder", () => {
     for (let ms = 0; ms <= BURST_MS; ms += BLOCK_INTERVAL_MS) builder.proposed();
     const key = submit();
     build(1n);
-    clock.advance(BLOCK_INTERVAL_MS - 1);
+    clock.advance(BLOCK_INTERVAL_MS + ARRIVAL_MS - 1);
     expect(built()).toEqual([]);
     clock.advance(1);
     expect(built()).toMatchObject([[{ viewNumber: 1n }, [key]]]);
@@ -149,7 +150,7 @@ describe("Builder", () => {
     for (let i = 0; i < 20; i++) builder.proposed();
     submit();
     build(1n);
-    clock.advance(BLOCK_INTERVAL_MS - 1);
+    clock.advance(BLOCK_INTERVAL_MS + ARRIVAL_MS - 1);
     expect(built()).toEqual([]);
     clock.advance(1);
     expect(built()).toHaveLength(1);
@@ -161,9 +162,40 @@ describe("Builder", () => {
     for (let i = 0; i < 2; i++) submit(budget.bytes / 3);
     for (let ms = 0; ms <= BURST_MS; ms += BLOCK_INTERVAL_MS) builder.proposed();
     build(1n);
-    clock.advance(BLOCK_INTERVAL_MS);
+    clock.advance(BLOCK_INTERVAL_MS + ARRIVAL_MS);
     expect(built()).toEqual([]);
     clock.advance(BLOCK_INTERVAL_MS_MAX - BLOCK_INTERVAL_MS);
+    expect(built()).toHaveLength(1);
+  });
+
+  it("LOAD-3: does not count its parent's transactions towards a full block", async () => {
+    const { build, submit, built, budget, builder } = await setUp();
+    for (let i = 0; i < 20; i++) builder.proposed();
+    submit(budget.bytes - 1_000);
+    build(1n);
+    const [[parent] = []] = built();
+    const small = submit();
+    build(2n, parent);
+    expect(built()).toEqual([]);
+    const large = submit(budget.bytes - 1_000);
+    expect(built()).toMatchObject([[{ height: 2n }, [small, large]]]);
+  });
+
+  it("LOAD-6: once it is its turn, builds with the next arrival, and keeps the time for the block after", async () => {
+    const { build, submit, built, clock, builder } = await setUp();
+    for (let i = 0; i < 20; i++) builder.proposed();
+    const first = submit();
+    build(1n);
+    clock.advance(BLOCK_INTERVAL_MS + 10);
+    expect(built()).toEqual([]);
+    const second = submit();
+    expect(built()).toMatchObject([[{ viewNumber: 1n }, [first, second]]]);
+    build(2n);
+    clock.advance(BLOCK_INTERVAL_MS - 11);
+    submit();
+    expect(built()).toEqual([]);
+    clock.advance(1);
+    submit();
     expect(built()).toHaveLength(1);
   });
 
@@ -254,6 +286,6 @@ describe("Builder", () => {
     build(4n);
     const [[own] = []] = built();
     builder.finalized(finalized(own));
-    expect(budget.bytes).toBe((1.25 * BYTES_MAX) / 2);
+    expect(budget.bytes).toBe(BYTES_MAX);
   });
 });
