@@ -347,17 +347,25 @@ it("STREAM-5: closes the stream right after a single burst, and keeps it a littl
   expect(closed()).toBe(2);
 });
 
-it("STREAM-5: a client that submits steadily moves to the stream, although its calls never overlap", async () => {
+it("STREAM-5: a steady client moves to the stream, and a slow call of it goes back to HTTP", async () => {
   const batches = vi.spyOn(gateway.node, "submitBatch");
   const time = manualClock(clock.wallMs());
   const client = await cluster.client({
     endpoints,
     clock: { ...time, setTimer: (ms, callback) => (ms > 0 ? time : systemClock).setTimer(ms, callback) },
   });
-  for (let ms = 0; ms <= STEADY_MS + IDLE_MS; ms += IDLE_MS / 2) {
+  let ms = 0;
+  for (; batches.mock.calls.length === 0; ms += IDLE_MS / 2) {
+    expect(ms).toBeLessThan(3 * STEADY_MS);
     await Promise.all([client.submit(NAMESPACE, dataOf(ms)), finalize(1)]);
     time.advance(IDLE_MS / 2);
   }
-  time.advance(IDLE_MS);
-  expect(batches).toHaveBeenCalledTimes(3);
+  expect(ms).toBeGreaterThan(STEADY_MS);
+  batches.mockReturnValue(new Promise(() => undefined));
+  const slow = client.submit(NAMESPACE, dataOf(ms));
+  await expect.poll(() => batches.mock.calls.length, { interval: 5 }).toBe(2);
+  time.advance(IDLE_MS + 25);
+  await finalize(1);
+  expect((await slow).hash).toBe(Transaction.hash(Transaction.plain(NAMESPACE, dataOf(ms))));
+  expect(batches).toHaveBeenCalledTimes(2);
 });

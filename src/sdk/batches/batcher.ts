@@ -12,7 +12,7 @@ import { SubmissionWindow } from "../transactions/window.ts";
 import { FINALITY_PATIENCE_MS } from "../transport/endpoints.ts";
 import { Calls, type Call } from "./calls.ts";
 import { Connection, type BatchSocket, type Sealed } from "./connection.ts";
-import { Habit } from "./habit.ts";
+import { Habit, IDLE_MS } from "./habit.ts";
 import { resubmit, submitOverHttp, watch, type HttpParts } from "./overHttp.ts";
 
 /** A batch leaves at once if none has left for this long. Otherwise it waits for company. */
@@ -67,7 +67,7 @@ const hashOf = ({ leaves, position }: Sealed): Hash => hashAt(leaves, position);
 const needsStream = ({ sealed, mayBeHeld }: Call): boolean =>
   mayBeHeld && sealed !== undefined && Transaction.isSignedInBatch(sealed.envelope);
 
-/** STREAM-5: sends concurrent calls of `submit` in batches. Whatever the stream cannot settle goes to the HTTP routes. */
+/** STREAM-5: sends concurrent or steady calls of `submit` in batches. Whatever the stream cannot settle goes to the HTTP routes. */
 export class Batcher {
   readonly #parts: BatcherParts;
   readonly #calls = new Calls();
@@ -87,6 +87,10 @@ export class Batcher {
   #sentAtMs = -Infinity;
   #busyAtMs = 0;
   readonly #habit = new Habit();
+  /** Whether the connection was opened for a steady client, whose calls have not overlapped since. */
+  #isAhead = false;
+  /** That client's last call. */
+  #steadyCall: Call | undefined;
   #isDue = false;
   #cancelTick: CancelTimer | undefined;
 
@@ -94,7 +98,7 @@ export class Batcher {
     this.#parts = parts;
   }
 
-  /** `alone` submits over HTTP. A lone transaction takes that way, and so waits for no connection. */
+  /** `alone` submits over HTTP. A lone transaction takes that way unless a connection is ready. */
   submit(
     namespace: NamespaceId,
     data: Uint8Array,
@@ -104,7 +108,10 @@ export class Batcher {
     const { clock, useLease } = this.#parts;
     const startedAtMs = clock.monotonicMs();
     this.#habit.called(startedAtMs);
-    const isQuiet = this.#connection === undefined && this.#alone + this.#calls.size === 0 && !this.#habit.isSteady;
+    const isOnlyCall = this.#alone + this.#calls.size === 0;
+    const isSteady = isOnlyCall && this.#habit.isSteady;
+    if (isSteady) this.#connectAhead(startedAtMs);
+    const isQuiet = isOnlyCall && this.#connection?.isReady !== true;
     // Only a stream can repeat an envelope that was signed in its batch.
     const isLone = isQuiet && useLease.hashInBatch(namespace, data) === undefined;
     const hasStream = this.#connection !== undefined || this.#usableEndpoint() !== undefined;
@@ -133,11 +140,34 @@ export class Batcher {
         requests: undefined,
       };
       this.#busyAtMs = startedAtMs;
+      this.#steadyCall = isOnlyCall && this.#isAhead ? call : undefined;
+      this.#isAhead &&= isOnlyCall;
       this.#calls.add(call);
       lane.queue.push(call);
       this.#cancelTick ??= clock.setTimer(TICK_MS, () => this.#tick());
       this.#schedule();
     });
+  }
+
+  /** Opens a stream for a steady client's next calls, but only to the endpoint that HTTP has found to work. */
+  #connectAhead(nowMs: number): void {
+    const { clock, transport } = this.#parts;
+    this.#busyAtMs = nowMs;
+    if (this.#connection !== undefined || this.#usableEndpoint() !== transport.preferred()) return;
+    this.#isAhead = this.#connect() !== undefined;
+    this.#cancelTick ??= clock.setTimer(TICK_MS, () => this.#tick());
+  }
+
+  /** SDK-12: HTTP finds another endpoint sooner than the stream does, so a steady client's slow call goes back to it. */
+  #rescueSteadyCall(nowMs: number): void {
+    const call = this.#steadyCall;
+    if (call === undefined || nowMs - call.startedAtMs < IDLE_MS) return;
+    this.#steadyCall = undefined;
+    if (!this.#calls.has(call)) return;
+    const turn = this.#turn;
+    call.losses = LOSSES_MAX;
+    this.#abandon(0);
+    this.#turn = turn;
   }
 
   #laneOf(namespace: NamespaceId): Lane {
@@ -418,6 +448,7 @@ export class Batcher {
     const nowMs = clock.monotonicMs();
     for (const lane of this.#lanes.values()) this.#refuseLate(lane, nowMs);
     this.#calls.expire(nowMs);
+    this.#rescueSteadyCall(nowMs);
     if (this.#isSilent(nowMs)) this.#abandon(this.#connection?.isReady === true ? 0 : undefined);
     if (this.#calls.size > 0) this.#busyAtMs = nowMs;
     if (this.#calls.size > 0 || (this.#connection !== undefined && nowMs - this.#busyAtMs < this.#habit.idleMs)) {

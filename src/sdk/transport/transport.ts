@@ -53,6 +53,8 @@ export interface TransportOptions {
 /** Sends a request to the endpoints until one returns a valid response. */
 export interface Transport {
   readonly endpoints: readonly string[];
+  /** The endpoint that the next request goes to first. */
+  preferred(): string | undefined;
   ask<S extends z.ZodType, U>(
     request: Request,
     schema: S,
@@ -110,6 +112,7 @@ export function createTransport(options: TransportOptions): Transport {
 
   return {
     endpoints: options.endpoints,
+    preferred: () => order[0],
     ask: async (request, schema, check, signal) => {
       const { patienceMs = options.patienceMs, width = 1 } = request;
       const outcome = await race({
