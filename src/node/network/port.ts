@@ -14,7 +14,7 @@ export interface PortCaps {
   readonly perSecond: number;
   /** New connections per second from all strangers combined. A TLS handshake takes 2.7 ms. */
   readonly strangersPerSecond: number;
-  /** The port closes if strangers make more attempts at once, or a tenth as many each second for long. Even a refusal takes 0.06 ms. */
+  /** The port closes if strangers exceed this many attempts per second, because even a refusal takes 0.06 ms. */
   readonly attemptsPerSecond: number;
   /** How long the port stays closed. */
   readonly closedMs: number;
@@ -24,7 +24,7 @@ export const PORT_CAPS: PortCaps = {
   perAddress: 16,
   perSecond: 10,
   strangersPerSecond: 10,
-  attemptsPerSecond: 500,
+  attemptsPerSecond: 100,
   closedMs: 3_000,
 };
 
@@ -39,10 +39,8 @@ export interface PortOptions {
 }
 
 /** Strangers that keep coming get only this share of `strangersPerSecond`, once they have used up two seconds' worth. */
-export const SUSTAINED_SHARE = 0.2;
+export const SUSTAINED_SHARE = 0.1;
 const BURST_MS = 2_000 / SUSTAINED_SHARE;
-/** The same for `attemptsPerSecond`, after one second's worth. */
-const SUSTAINED_ATTEMPTS_SHARE = 0.1;
 
 /** Node asks this before it builds a socket, which is most of what a refusal would cost. */
 class Gate extends BlockList {
@@ -69,7 +67,6 @@ export class Port {
   readonly #arrivals = new Map<string, number>();
   readonly #attempts: PerSecond;
   readonly #strangers: TokenBucket;
-  readonly #tolerated: TokenBucket;
   /** Whether the gate has admitted the connection that is being accepted. */
   #isAdmitted = false;
   #at = { host: "", port: 0 };
@@ -80,10 +77,6 @@ export class Port {
     this.#options = options;
     this.#attempts = new PerSecond(options.clock);
     this.#strangers = new TokenBucket(SUSTAINED_SHARE * options.caps.strangersPerSecond, BURST_MS);
-    this.#tolerated = new TokenBucket(
-      SUSTAINED_ATTEMPTS_SHARE * options.caps.attemptsPerSecond,
-      1_000 / SUSTAINED_ATTEMPTS_SHARE,
-    );
     const blockList = new Gate((address) => {
       this.#isAdmitted = this.#admits(addressGroup(address));
       if (!this.#isAdmitted) options.onRefused();
@@ -158,9 +151,8 @@ export class Port {
     // Excess connections from a member's address are treated as a stranger's, so that a single member cannot flood the
     // port.
     const attempts = this.#attempts.add();
+    if (attempts > caps.attemptsPerSecond) this.#closeForAWhile();
     const nowMs = clock.monotonicMs();
-    if (this.#tolerated.level(nowMs) < 1) this.#closeForAWhile();
-    else this.#tolerated.take(1, nowMs);
     if (attempts > caps.strangersPerSecond || this.#strangers.level(nowMs) < 1) return false;
     this.#strangers.take(1, nowMs);
     return true;
@@ -171,7 +163,7 @@ export class Port {
     const nowMs = clock.monotonicMs();
     if (nowMs - this.#closedMs > FLOOD_OVER_MS) {
       logger.warn(
-        `more than ${String(SUSTAINED_ATTEMPTS_SHARE * caps.attemptsPerSecond)} connections a second come from outside the committee, so the network ` +
+        `more than ${String(caps.attemptsPerSecond)} connections a second come from outside the committee, so the network ` +
           "port closes for a few seconds at a time. Existing connections stay open. To end this, configure the firewall to let " +
           "in only the addresses that `crema members` prints",
         { port: this.#at.port },

@@ -70,15 +70,15 @@ describe("port", () => {
     expect(await arrive(11, STRANGER)).toBe(10);
   });
 
-  it("NET-8: admits two strangers a second once a flood has lasted two seconds, and ten again after a pause", async () => {
+  it("NET-8: admits one stranger a second once a flood has lasted two seconds, and ten again after a pause", async () => {
     const { clock, arrive } = await openPort();
     const admitted: number[] = [];
-    for (const pauseMs of [1_000, 1_000, 1_000, 1_000, 5_000, 0]) {
+    for (const pauseMs of [1_000, 1_000, 1_000, 1_000, 10_000, 0]) {
       admitted.push(await arrive(11, STRANGER));
       expect(await arrive(1, MEMBER)).toBe(1);
       clock.advance(pauseMs);
     }
-    expect(admitted).toEqual([10, 10, 4, 2, 2, 10]);
+    expect(admitted).toEqual([10, 10, 2, 1, 1, 10]);
   });
 
   it("NET-8: rate-limits a member's address, and treats the excess as strangers", async () => {
@@ -112,17 +112,6 @@ describe("port", () => {
     clock.advance(PORT_CAPS.closedMs);
     await expect.poll(() => dial(MEMBER)).toBe(true);
     expect(warnings).toEqual([expect.stringMatching(/from outside the committee.*firewall/)]);
-  });
-
-  it("NET-8: closes during a slow flood too, but not for a trickle", async () => {
-    const { clock, dial, arrive } = await openPort({ attemptsPerSecond: 20 });
-    for (const count of [...new Array<number>(15).fill(2), 10, 10]) {
-      await arrive(count, STRANGER);
-      clock.advance(1_000);
-    }
-    expect(await arrive(1, MEMBER)).toBe(1);
-    await arrive(5, STRANGER);
-    expect(await dial(MEMBER)).toBe(false);
   });
 
   it("NET-8: warns once per flood", async () => {
