@@ -31,8 +31,9 @@ export const PASSED_OVER_MAX = 3;
 export const LEASE_PASSED_OVER_MAX = 6;
 /** After this wait, the lower limit applies to a lease too. Six blocks of an overloaded network take seconds. */
 export const LEASE_LATE_MS = 800;
-/** A lease pays for bytes, which can be more small transactions than the members can process. So a late queue stops at this many. */
-export const LEASE_LATE_TRANSACTIONS_MAX = 2_048;
+/** A lease pays for bytes, which can be more small transactions than the members can process. So a long queue stops sooner. */
+export const LONG_QUEUE_TRANSACTIONS = 2_048;
+export const LONG_QUEUE_PASSED_OVER_MAX = 2;
 
 /** Transactions are hashed in slices of this size. A slice of forwarded ones is also one item of work. */
 const SLICE_TRANSACTIONS = 128;
@@ -206,19 +207,21 @@ class Admission {
   #roomIn(queue: string, bytes: number, claim: Claim | undefined): number {
     const { mempool, budget } = this.#ports;
     const waitedMs = Mempool.waitedMs(mempool, queue, this.#nowMs);
-    const passedOverMax = claim === undefined || waitedMs >= LEASE_LATE_MS ? PASSED_OVER_MAX : LEASE_PASSED_OVER_MAX;
+    const passedOverMax =
+      claim === undefined ? PASSED_OVER_MAX : passedOverMaxOfLease(waitedMs, Mempool.waitingCount(mempool, queue));
     // Blocks that were already on their way also count as passing over, so the count alone would refuse a load that is carried.
     if (waitedMs >= RECENT_MS && Mempool.passedOver(mempool, queue) >= passedOverMax) return 0;
-    if (claim !== undefined) {
-      return waitedMs >= RECENT_MS && Mempool.waitingCount(mempool, queue) >= LEASE_LATE_TRANSACTIONS_MAX
-        ? 0
-        : Infinity;
-    }
+    if (claim !== undefined) return Infinity;
     // Without this cap, a burst could queue many blocks' worth of data before any transaction is passed over.
     const shared = Math.max(Math.min(budget.bytes / 2, ROOM_BYTES), budget.recentBytes);
     // Only one large transaction may be pending at a time.
     return (bytes > LARGE_BYTES ? 1 : shared) - Mempool.waitingBytes(mempool, queue);
   }
+}
+
+function passedOverMaxOfLease(waitedMs: number, pending: number): number {
+  if (pending >= LONG_QUEUE_TRANSACTIONS) return LONG_QUEUE_PASSED_OVER_MAX;
+  return waitedMs >= LEASE_LATE_MS ? PASSED_OVER_MAX : LEASE_PASSED_OVER_MAX;
 }
 
 /** Splits transactions into slices that each take a millisecond or two. */

@@ -88,7 +88,7 @@ export class BlockBudget {
     }
     const isSlow = tookMs > FAST_MS && tookMs > SLOW_FACTOR * this.#best.ms;
     if (isSlow) this.#scale(0.8);
-    // A block that is k times as large takes at most k times as long, so it would still be fast.
+    // A block that is k times as large takes at most k times as long, so a faster one allows a larger step.
     else if (wasFull) this.#scale(Math.min(2, Math.max(1.25, FAST_MS / tookMs)));
   }
 

@@ -4,6 +4,7 @@ import { expectPresent } from "../../../src/base/runtime/assert.ts";
 import type { AppliedResume, L1View } from "../../../src/l1/follower/l1View.ts";
 import { numberOf } from "../../../src/node/chain/question.ts";
 import type { Message } from "../../../src/node/mesh/message.ts";
+import type { SubmitOutcome } from "../../../src/protocol/api/submission.ts";
 import * as Header from "../../../src/protocol/Header.ts";
 import { CommitteeId, Epoch, Height, NamespaceId, View } from "../../../src/protocol/scalars.ts";
 import * as Transaction from "../../../src/protocol/Transaction.ts";
@@ -98,7 +99,26 @@ describe("a node", () => {
     expect(isolated.core.stage()).toBe("running");
   });
 
-  it.each([
+  it.each<SubmitOutcome>([
+    { kind: "invalid", reason: "no" },
+    { kind: "too-large", bytes: 2, maximum: 1 },
+    { kind: "duplicate", hash: Header.hash(handover) },
+  ])("GOSSIP-4: believes the answer $kind only if no other member disagrees", async (outcome) => {
+    let other: SubmitOutcome = { kind: "accepted" };
+    const gateways = [() => outcome, () => other].map((answer, index) =>
+      sourceOf(String(index), ({ kind }) => (kind === "submit" ? { kind: "submitted", outcome: answer() } : undefined)),
+    );
+    const isolated = await isolatedCore(undefined, { ports: { gateways } });
+    await pass(isolated, 30_000);
+    const { core } = isolated;
+    const submit = (label: number) => core.submit(Transaction.plain(NamespaceId(7n), Uint8Array.of(label)));
+    for (let label = 0; label < 10; label++) expect(await submit(label)).toEqual({ kind: "accepted" });
+    expect(core.status().mempool.transactions).toBe(10);
+    for (other of [outcome, { kind: "not-ready", reason: "", retryAfterMs: 1 } as const])
+      expect(await submit(10)).toEqual(outcome);
+  });
+
+  it.each<readonly [string, SubmitOutcome]>([
     ["accepts and drops it", { kind: "accepted" }],
     ["refuses it", { kind: "overloaded", retryAfterMs: 1 }],
   ])("GOSSIP-4: does not keep sending a transaction to a member that %s", async (_, outcome) => {

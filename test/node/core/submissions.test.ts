@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 
 import {
   LEASE_LATE_MS,
-  LEASE_LATE_TRANSACTIONS_MAX,
+  LONG_QUEUE_TRANSACTIONS,
   LEASE_PASSED_OVER_MAX,
   LARGE_BYTES,
   PASSED_OVER_MAX,
@@ -134,12 +134,12 @@ describe("a user's transaction", () => {
     expect(submit(ports, await leased(2), self)).toEqual({ kind: "overloaded", retryAfterMs: ROOM_RETRY_MS });
   });
 
-  it("LOAD-2: is rejected despite a lease while thousands of its transactions are late", async () => {
+  it("LOAD-2: is rejected despite a lease while thousands of its transactions are late, but not during a stall", async () => {
     const clock = manualClock();
     const ports = { ...portsOf(), clock };
     submit(ports, await leased(0), self);
     const [queue = ""] = ports.mempool.queues.keys();
-    for (let i = 0; i < LEASE_LATE_TRANSACTIONS_MAX; i++) {
+    for (let i = 0; i < LONG_QUEUE_TRANSACTIONS; i++) {
       Mempool.add(
         ports.mempool,
         Mempool.hashed({ ...plain(0), envelope: Uint8Array.of(0, i, i >> 8) }),
@@ -147,9 +147,10 @@ describe("a user's transaction", () => {
         clock.monotonicMs(),
       );
     }
-    clock.advance(RECENT_MS - 1);
+    clock.advance(RECENT_MS);
+    Mempool.countCrowded(ports.mempool);
     expect(submit(ports, await leased(1), self)).toMatchObject({ kind: "accepted" });
-    clock.advance(1);
+    Mempool.countCrowded(ports.mempool);
     expect(submit(ports, await leased(2), self)).toEqual({ kind: "overloaded", retryAfterMs: ROOM_RETRY_MS });
   });
 
