@@ -86,6 +86,11 @@ function printable(text: string): string {
   return text.replace(/[^ -~]/g, "?").slice(0, TEXT_BYTES_MAX);
 }
 
+function readReason(reader: Reader): string {
+  const reason = reader.text(TEXT_BYTES_MAX);
+  return reason === printable(reason) ? reason : reader.refuse("a reason must be printable ASCII");
+}
+
 /** Throws `DecodeError`. */
 export function decodeRequest(bytes: Uint8Array, transactionBytesMax: number): NumberedRequest {
   return decodeAll(bytes, (reader) => {
@@ -117,8 +122,8 @@ function read(reader: Reader, type: ChannelRequest["type"], transactionBytesMax:
     case "listening":
       return { type, url: reader.text(TEXT_BYTES_MAX) };
     case "failed":
-      return { type, reason: reader.text(TEXT_BYTES_MAX), isDamage: reader.u8() === 1 };
+      return { type, reason: readReason(reader), isDamage: reader.bool() };
     case "not-listening":
-      return { type, reason: reader.text(TEXT_BYTES_MAX) };
+      return { type, reason: readReason(reader) };
   }
 }
