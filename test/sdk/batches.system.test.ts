@@ -347,8 +347,9 @@ it("STREAM-5: closes the stream right after a single burst, and keeps it a littl
   expect(closed()).toBe(2);
 });
 
-it("STREAM-5: a steady client moves to the stream, and a slow call of it goes back to HTTP", async () => {
+it("STREAM-5: a steady client moves to the stream of an endpoint that works, and a slow call of it goes back to HTTP", async () => {
   const batches = vi.spyOn(gateway.node, "submitBatch");
+  await apis[0]!.close();
   const time = manualClock(clock.wallMs());
   const client = await cluster.client({
     endpoints,

@@ -153,7 +153,10 @@ export class Batcher {
   #connectAhead(nowMs: number): void {
     const { clock, transport } = this.#parts;
     this.#busyAtMs = nowMs;
-    if (this.#connection !== undefined || this.#usableEndpoint() !== transport.preferred()) return;
+    if (this.#connection !== undefined) return;
+    const endpoint = transport.preferred();
+    if (endpoint === undefined || nowMs < (this.#avoidedUntilMs.get(endpoint) ?? -Infinity)) return;
+    this.#turn = transport.endpoints.indexOf(endpoint);
     this.#isAhead = this.#connect() !== undefined;
     this.#cancelTick ??= clock.setTimer(TICK_MS, () => this.#tick());
   }
@@ -164,10 +167,8 @@ export class Batcher {
     if (call === undefined || nowMs - call.startedAtMs < IDLE_MS) return;
     this.#steadyCall = undefined;
     if (!this.#calls.has(call)) return;
-    const turn = this.#turn;
     call.losses = LOSSES_MAX;
     this.#abandon(0);
-    this.#turn = turn;
   }
 
   #laneOf(namespace: NamespaceId): Lane {
