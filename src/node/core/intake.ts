@@ -1,6 +1,7 @@
 import { unpinned } from "../../base/codec/slab.ts";
 import { sleep } from "../../base/runtime/clock.ts";
 import type { Supervisor } from "../../base/runtime/supervisor.ts";
+import { timeLimit } from "../../base/runtime/timeLimit.ts";
 import type { SubmitOutcome } from "../../protocol/api/submission.ts";
 import * as Batch from "../../protocol/Batch.ts";
 import { hasRecords } from "../../protocol/Rules.ts";
@@ -16,7 +17,6 @@ import type { Mesh } from "../mesh/mesh.ts";
 import type { PeerId } from "../network/transport.ts";
 import type { Fetcher } from "../sync/fetcher.ts";
 import type { Present, Stage } from "./activity.ts";
-import { Relay } from "./relay.ts";
 import {
   acceptForwarded,
   RETRY_AFTER_MS,
@@ -29,6 +29,8 @@ import {
 
 /** How many transactions are relayed at once. */
 const RELAYED_MAX = 16;
+/** How long to look for a member that accepts a relayed transaction. */
+const RELAY_TIMEOUT_MS = 5_000;
 /** How often a node without a seat resends its pending transactions to a member. */
 const RELAY_INTERVAL_MS = 2_000;
 /** The bandwidth for a relayed transaction, which the member that accepted it has charged for already. */
@@ -56,11 +58,9 @@ export interface IntakePorts {
 /** The three ways into the mempool: from this node's users, relayed by a node without a seat, and forwarded by a member. */
 export class Intake {
   readonly #ports: IntakePorts;
-  readonly #relay: Relay;
 
   constructor(ports: IntakePorts) {
     this.#ports = ports;
-    this.#relay = new Relay(ports.environment.clock, ports.fetcher);
   }
 
   get #gates(): SubmissionPorts {
@@ -78,7 +78,7 @@ export class Intake {
     // A member that runs the first release would penalize this node for a transaction above the limit.
     const [bytes, maximum] = [transaction.envelope.length, this.#gates.limits.transactionBytesMax];
     if (bytes > maximum) return { kind: "too-large", bytes, maximum };
-    const outcome = await this.#relay.submit(transaction, supervisor.signal);
+    const outcome = await this.#relay(transaction, supervisor.signal);
     if (outcome.kind !== "accepted") return outcome;
     const kept = this.#addToMempool({ ...this.#gates, bandwidth: PREPAID }, transaction, mesh.self);
     return kept.kind === "accepted" ? kept : outcome;
@@ -181,7 +181,7 @@ export class Intake {
       if (pool.forwarding.waiting().length > 0) await included.rememberNewest(known);
       known = height;
       for (const group of groupsOf(pool.forwarding.waiting())) {
-        await Promise.all(group.map((transaction) => this.#relay.resend(transaction, signal)));
+        await Promise.all(group.map((transaction) => this.#relay(transaction, signal)));
       }
       Mempool.expire(pool.mempool, clock.monotonicMs());
       await sleep(clock, RELAY_INTERVAL_MS, signal);
@@ -195,6 +195,26 @@ export class Intake {
     const { transaction: hashed, ...accepted } = outcome;
     this.#ports.pool.forwarding.submitted([hashed]);
     return accepted;
+  }
+
+  /** Sends a transaction to a node that is in the committee. */
+  async #relay(transaction: Transaction, signal: AbortSignal): Promise<SubmitOutcome> {
+    const { environment, fetcher } = this.#ports;
+    const limit = timeLimit(environment.clock, RELAY_TIMEOUT_MS, signal);
+    const outcome = await fetcher.get<SubmitOutcome>({
+      question: { kind: "submit", transaction },
+      judge: (given) => {
+        const isOutcome = given.kind === "submitted" && given.outcome.kind !== "not-ready";
+        return isOutcome ? { value: given.outcome } : "useless";
+      },
+      // GOSSIP-4: an outcome cannot be verified, so a member that always answers must not become the favourite.
+      first: () => fetcher.sources.map(({ name }) => name),
+      signal: limit.signal,
+      patienceMs: RETRY_AFTER_MS,
+    });
+    limit.end();
+    const reason = "no committee member is reachable";
+    return outcome ?? { kind: "not-ready", reason, retryAfterMs: RETRY_AFTER_MS };
   }
 }
 

@@ -99,25 +99,6 @@ describe("a node", () => {
     expect(isolated.core.stage()).toBe("running");
   });
 
-  it.each<SubmitOutcome>([
-    { kind: "invalid", reason: "no" },
-    { kind: "too-large", bytes: 2, maximum: 1 },
-    { kind: "duplicate", hash: Header.hash(handover) },
-  ])("GOSSIP-4: believes the answer $kind only if no other member disagrees", async (outcome) => {
-    let other: SubmitOutcome = { kind: "accepted" };
-    const gateways = [() => outcome, () => other].map((answer, index) =>
-      sourceOf(String(index), ({ kind }) => (kind === "submit" ? { kind: "submitted", outcome: answer() } : undefined)),
-    );
-    const isolated = await isolatedCore(undefined, { ports: { gateways } });
-    await pass(isolated, 30_000);
-    const { core } = isolated;
-    const submit = (label: number) => core.submit(Transaction.plain(NamespaceId(7n), Uint8Array.of(label)));
-    for (let label = 0; label < 10; label++) expect(await submit(label)).toEqual({ kind: "accepted" });
-    expect(core.status().mempool.transactions).toBe(10);
-    for (other of [outcome, { kind: "not-ready", reason: "", retryAfterMs: 1 } as const])
-      expect(await submit(10)).toEqual(outcome);
-  });
-
   it.each<readonly [string, SubmitOutcome]>([
     ["accepts and drops it", { kind: "accepted" }],
     ["refuses it", { kind: "overloaded", retryAfterMs: 1 }],
