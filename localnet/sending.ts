@@ -21,7 +21,9 @@ const receipts = z.array(z.object({ transactionHash: z.string(), status: z.strin
 
 export function oneByOne(): Send {
   const turns = new Serial();
-  return async (from, request) => void (await turns.run(() => mined(from.sendTransaction(request))));
+  return async (from, request) => {
+    await turns.run(() => mined(from.sendTransaction(request)));
+  };
 }
 
 /**
