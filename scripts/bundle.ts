@@ -67,7 +67,8 @@ async function buildProgram(name: string, path: string, folder: string): Promise
   const bundle = await rolldown({
     input: join(ROOT, path),
     platform: "node",
-    external: EXTERNAL,
+    // Tools that list the flags of `npm start` hook into the installed commander.
+    external: name === "start" ? [EXTERNAL, "commander"] : EXTERNAL,
     checks: { ineffectiveDynamicImport: false },
     plugins: name === "crema" ? [asInCheckout, withoutOtherCommands] : [asInCheckout],
   });
