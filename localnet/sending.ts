@@ -14,7 +14,7 @@ export type Send = (from: Wallet | JsonRpcSigner, request: TransactionRequest) =
 
 /** More than any transaction of the setup needs on anvil. At equal prices, anvil mines in the order of arrival. */
 const GAS = { type: 0, gasLimit: 3_000_000n, gasPrice: parseUnits("10", "gwei") };
-/** So many fit into anvil's block. */
+/** This many fit within anvil's block gas limit. */
 const TRANSACTIONS_MAX = 8;
 
 const receipts = z.array(z.object({ transactionHash: z.string(), status: z.string() }));

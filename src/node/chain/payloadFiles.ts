@@ -13,7 +13,7 @@ import { Epoch, View } from "../../protocol/scalars.ts";
 export const FILE_BYTES = 256 * 1024 * 1024;
 /** The maximum number of bytes written per sync, unless a single payload is larger. */
 const BATCH_BYTES = 32 * 1024 * 1024;
-/** At least this much of a file's end stays in the page cache. Older payloads are rarely read, and their pages can take the next writes. */
+/** The node drops all but this much of a file from the page cache. Older payloads are rarely read, and new writes can reuse their pages. */
 export const CACHED_BYTES = 32 * 1024 * 1024;
 export const DROPPED_BYTES = 4 * 1024 * 1024;
 /** How many bytes a search reads at once. */

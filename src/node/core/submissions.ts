@@ -31,7 +31,7 @@ export const PASSED_OVER_MAX = 3;
 export const LEASE_PASSED_OVER_MAX = 6;
 /** After this wait, the lower limit applies to a lease too. Six blocks of an overloaded network take seconds. */
 export const LEASE_LATE_MS = 800;
-/** A lease pays for bytes, which can be more small transactions than the members can process. So a long queue stops sooner. */
+/** A lease can pay for more small transactions than the members can process, so a long queue has a lower limit. */
 export const LONG_QUEUE_TRANSACTIONS = 2_048;
 export const LONG_QUEUE_PASSED_OVER_MAX = 2;
 

@@ -37,7 +37,7 @@ export interface DriverPorts {
   readonly perform: (output: Output) => void;
 }
 
-/** Holds the state of consensus for one epoch. It passes each input to `step`, and has the outputs executed in order. */
+/** Holds the state of consensus for one epoch. It passes each input to `stepAll`, and has the outputs executed in order. */
 export class Driver {
   readonly #ports: DriverPorts;
   /** Each entry is a single input, or a batch of votes. */
@@ -154,7 +154,7 @@ export class Driver {
     if (this.#isBehind()) this.end("behind");
   }
 
-  /** WIRE-4: if a peer's message makes `step` throw, the peer is blamed and the state does not change. */
+  /** WIRE-4: if a peer's message makes consensus throw, the peer is blamed and the state does not change. */
   #transition(event: Event): Transition | undefined {
     const { clock, mesh, context } = this.#ports;
     try {

@@ -232,7 +232,7 @@ export function envelopeBytes(pool: Mempool): number {
   return pool.bytes - ENTRY_BYTES * pool.entries.size;
 }
 
-/** The total length of those of these transactions that are pending. */
+/** The total length of the pending envelopes among `keys`. */
 export function envelopeBytesOf(pool: Mempool, keys: readonly Key[]): number {
   return keys.reduce((sum, key) => sum + (pool.entries.get(key)?.transaction.envelope.length ?? 0), 0);
 }
